@@ -33,7 +33,11 @@ public:
   [[nodiscard]] bool resp3() const { return resp3_; }
 
   /// Makes `bulk` throw `reply_lacks_memory` before the reply ends the process. `gauge` must outlive the writer.
-  void guard_by(const memory_gauge* gauge) { gauge_ = gauge; }
+  /// A reply that `may_travel` to another node needs more copies, also of shared values.
+  void guard_by(const memory_gauge* gauge, bool may_travel) {
+    gauge_ = gauge;
+    may_travel_ = may_travel;
+  }
 
   void ok() { *out_ += reply::ok; }
   /// A line without line ends.
@@ -45,8 +49,7 @@ public:
   void integer(int value) { reply::append_integer(*out_, value); }
   void bulk(std::string_view bytes) {
     require_room(bytes.size());
-    if (const auto size = out_->size() + bytes.size(); size > measured_bytes_) [[unlikely]]
-      measure(size);
+    require_memory(bytes.size());
     reply::append_bulk(*out_, bytes);
   }
   /// A value that is not there.
@@ -76,6 +79,8 @@ public:
   void take_room(std::size_t bytes) {
     require_room(bytes);
     end_ -= bytes;
+    shared_bytes_ += may_travel_ ? bytes : 0;
+    require_memory(0);
   }
 
   /// Throws `reply_too_large` if there is no room for so many bytes more. For rows that are long without any text.
@@ -85,10 +90,15 @@ public:
   }
 
 private:
+  void require_memory(std::size_t bytes) {
+    if (const auto size = out_->size() + shared_bytes_ + bytes; size > measured_bytes_) [[unlikely]]
+      measure(size);
+  }
+
   // The string doubles as it grows, and is copied on its way to the client.
   [[gnu::noinline]] void measure(std::size_t size) {
     const auto own_bytes = size - std::min(size, begin_);
-    if (gauge_ != nullptr && *gauge_ && (*gauge_)(shortage::critical) < 3 * own_bytes)
+    if (gauge_ != nullptr && *gauge_ && (*gauge_)(shortage::critical) < (may_travel_ ? 7 : 3) * own_bytes)
       throw reply_lacks_memory{};
     measured_bytes_ = size + own_bytes / 2;
   }
@@ -101,6 +111,8 @@ private:
   bool resp3_;
   std::size_t end_;
   const memory_gauge* gauge_ = nullptr;
+  bool may_travel_ = false;
+  std::size_t shared_bytes_ = 0;
   std::size_t begin_ = out_->size();
   std::size_t measured_bytes_ = begin_ + (std::size_t{1} << 20);
 };

@@ -201,7 +201,7 @@ memory_report memory_watch::make_report() const {
     own.limit = std::min(own.limit, own.cache_limit);
   }
   const auto margins = is_cache ? cache_margin_factor * (node_.shards ? 2 : 1) : 1;
-  own.margin = node_.guard.margin_beside(own.room(), margins * node_.memory_margin);
+  own.margin = node_.guard.margin_beside(own.room(), margins * node_.memory_margin, node_.shards != nullptr);
   // Waiting writes take turns, in the same order at all nodes. Together they might not fit.
   for (const auto& each : node_.stores.room_requests)
     if (node_.store_time < each.until && std::pair{each.bytes, each.group} > std::pair{own.wanted, own.wanting_group}) {

@@ -25,7 +25,7 @@ constexpr std::string_view waited_too_long =
     "BUSY this script has waited too long behind other scripts; nothing was done, try again later";
 constexpr std::size_t step_number_bytes = 8;
 /// So many more copies are made on the way through the log.
-constexpr std::size_t copies_of_effects = 3;
+constexpr std::size_t copies_of_effects = 5;
 
 /// Sets a variable until the end of the scope.
 template <class T>

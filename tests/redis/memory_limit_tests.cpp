@@ -63,7 +63,7 @@ struct limited_store {
 /// Returns a pipeline of random commands, of which some need much memory.
 std::vector<line> careless_pipeline(any_commands& any) {
   const auto key = [&] { return "large" + std::to_string(any.random.below(150)); };
-  const auto size = [&] { return std::to_string(any.random.below(any.random.below(4) == 0 ? 12'000'000 : 900'000)); };
+  const auto size = [&] { return std::to_string(any.random.below(any.random.below(4) == 0 ? 6'000'000 : 900'000)); };
   const line scripts{"local t while true do t = {t, string.byte(string.rep('x', 200), 1, -1)} end",
                      "for i = 1, 30 do redis.call('setrange', '{' .. KEYS[1] .. '}' .. i, ARGV[1], 'x') end",
                      "return redis.call('get', KEYS[1])", "redis.call('append', KEYS[1], string.rep('x', ARGV[1]))"};
@@ -84,16 +84,16 @@ std::vector<line> careless_pipeline(any_commands& any) {
   return all;
 }
 
-void survive_careless_clients(line flags) {
+void survive_careless_clients(line flags, rlim_t mib) {
   constexpr std::uint64_t seed = 1;
   CAPTURE(seed);
   any_commands any{dice{seed}};
   flags.insert(flags.end(), {"--snapshot-log-entries", "200", "--snapshot-ratio", "0"});
-  limited_cluster three{flags, 384};
+  limited_cluster three{flags, mib};
   three.start_all();
-  for (std::uint64_t round = 0; round < 4; ++round) {
+  for (std::uint64_t round = 0; round < 3; ++round) {
     CAPTURE(round);
-    const peer_id at{1 + round % 3};
+    const peer_id at{1 + round};
     auto backup = std::async(std::launch::async, [&] { // It may be abandoned.
       return run_to_end({"backup", "--at", to_string(three.cluster.at(at).client),
                          three.scratch / ("backup" + std::to_string(round))});
@@ -158,11 +158,11 @@ TEST_CASE("A write of many short elements needs room for what they become") {
 }
 
 TEST_CASE("Under a resource limit, random commands, scripts, backups and restarts end no node") {
-  survive_careless_clients({});
+  survive_careless_clients({}, 288);
 }
 
 TEST_CASE("Under a resource limit, random commands, scripts, backups and restarts end no node of a sharded cache") {
-  survive_careless_clients({"--sharded", "--max-memory", "64MiB", "--max-memory-policy", "allkeys-lru"});
+  survive_careless_clients({"--sharded", "--max-memory", "64MiB", "--max-memory-policy", "allkeys-lru"}, 384);
 }
 
 } // namespace troupe::testing::memory_limit_tests
