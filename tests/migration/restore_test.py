@@ -1,10 +1,13 @@
 """A backup comes back: under its memory limit, with its settings, and at the feature level of a new cluster."""
+import itertools
 import re
 import shutil
 import time
 import unittest
 
-from servers import Case, Process, free_port, wait_for
+import redis.crc
+
+from servers import Case, Process, Relay, free_port, wait_for
 
 SETTINGS = {"maxmemory-policy": "allkeys-lfu", "notify-keyspace-events": "AKEn", "stream-node-max-entries": "7"}
 
@@ -99,6 +102,21 @@ class RestoredLimit(Case):
         source("DEL", "more")
         self.troupe(*words).require_end(0)
         self.assertEqual(node("DBSIZE"), 7600)
+
+
+class RestoredShards(Case):
+    def test_the_keys_of_a_shard_travel_together(self):
+        source, nodes = self.source("--dbfilename", "saved.rdb"), self.cluster(3, "--sharded", level=4)
+        source("DEBUG", "POPULATE", 9000)
+        source("SET", "key:1", "other", database=3)
+        source("SAVE")
+        relay, longest = Relay(self, nodes[0]), [b""]
+        relay.drops = lambda sent: longest.append(max(longest.pop(), sent, key=len))
+        restore(self, relay).require_end(0, "restored 9001 keys")
+        shards = [redis.crc.key_slot(key) // 64 for key in re.findall(rb"key:\d+", longest[0])[-9000:]]
+        self.assertEqual(len(list(itertools.groupby(shards))), len(set(shards)))
+        self.assertEqual({each // 64 for each in shards[:1000]}, {0, 1, 2, 3})
+        self.require_equal(source, nodes[1])
 
 
 class RestoredCache(Case):

@@ -1,6 +1,7 @@
 #include "app/cli/backup/backup_command.hpp"
 #include "app/cli/backup/dry_run.hpp"
 #include "app/cli/backup/given_up.hpp"
+#include "app/cli/backup/key_batches.hpp"
 #include "app/cli/backup/key_commands.hpp"
 #include "app/cli/backup/mapped_file.hpp"
 #include "app/cli/backup/patient_client.hpp"
@@ -100,6 +101,7 @@ public:
       dry_run checks{client_, settings_.at};
       policy_ = checks.policy();
       evicted_before_ = checks.info_field("evicted_keys");
+      batches_ = key_batches{checks.info_field("shards") > 0};
       look_at_clock();
       std::random_device dice;
       key_commands commands{checks.target(), std::uint64_t{dice()} << 32 | dice()};
@@ -182,6 +184,7 @@ private:
       if (made.single)
         checks.add(*made.single);
       databases_.insert(key->database);
+      last_key_ = seen;
       needed.all += made.bytes;
       needed.last = made.single && made.bytes <= part_bytes ? made.bytes : 0;
       needed.unevictable += is_evictable(*key) ? 0 : made.bytes;
@@ -380,39 +383,47 @@ private:
         continue;
       }
       if (key->database != database_) {
-        send_batch();
+        send_batches();
         client_.use(database_ = key->database);
       }
       if (pace_ && pace_->is_pause_due()) {
-        send_batch();
+        send_batches();
         pace_->pause();
       }
       auto single = write_if_large(commands, from, *key);
       if (!single)
         continue;
-      for (const auto& word : *single)
-        batch_bytes_ += word.size();
-      batch_.push_back(std::move(*single));
-      if (batch_.size() >= 500 || batch_bytes_ >= 4 * part_bytes)
-        send_batch();
+      if (seen == last_key_) // It may pass the memory limit, so it must not overtake the others.
+        send_batches();
+      batches_.add(std::move(*single));
+      if (batches_.is_full())
+        send_batches();
     }
-    send_batch();
+    send_batches();
   }
 
-  void send_batch() {
-    if (batch_.empty())
-      return;
+  void send_batches() {
+    for (auto& each : batches_.take()) {
+      const auto until = std::chrono::steady_clock::now() + settings_.timeout;
+      while (!each.empty())
+        each = send_pipeline(std::move(each), until);
+    }
+  }
+
+  /// Returns the commands that have found no room, unless `until` has come.
+  key_batches::pipeline send_pipeline(key_batches::pipeline commands, instant until) {
     has_begun_ = true;
-    const auto until = std::chrono::steady_clock::now() + settings_.timeout;
     const auto is_full = [](const resp_reply& each) { return each.is_error("OOM"); };
-    auto answers = client_.ask_all(batch_);
-    while (std::ranges::any_of(answers, is_full) && waits_for_memory(until))
-      answers = client_.ask_all(batch_);
+    const auto answers = client_.ask_all(commands);
     written_ += static_cast<std::uint64_t>(std::ranges::count_if(answers, &resp_reply::is_ok));
+    const bool tries_again = std::ranges::any_of(answers, is_full) && waits_for_memory(until);
+    key_batches::pipeline rest;
     for (std::size_t i = 0; i < answers.size(); ++i)
-      require_done(answers[i], "key " + shown(batch_[i][1]));
-    batch_.clear();
-    batch_bytes_ = 0;
+      if (tries_again && is_full(answers[i]))
+        rest.push_back(std::move(commands[i]));
+      else if (!answers[i].is_ok())
+        require_done(answers[i], "key " + shown(commands[i][1]));
+    return rest;
   }
 
   /// Pauses, and returns false once `until` has come. Another client may fill memory only for a while.
@@ -525,8 +536,8 @@ private:
   users::shared_table users_;
   std::vector<words> user_commands_;
   std::vector<std::string> libraries_;
-  std::vector<words> batch_;
-  std::size_t batch_bytes_ = 0;
+  key_batches batches_;
+  std::uint64_t last_key_ = 0;          ///< The place in the file of the last key that is wanted.
   std::optional<held_signals> signals_; ///< While a large key is being written.
   std::string partial_key_;             ///< A sentence on the key at which the restore has stopped, if it was large.
   bool has_begun_ = false;              ///< A write was sent, answered or not.
