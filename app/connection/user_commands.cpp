@@ -1,6 +1,7 @@
 // ACL SETUSER and ACL DELUSER, which go through the log.
 #include "app/connection/connection_call.hpp"
 #include "app/users/confirmations.hpp"
+#include "app/users/newer_rules.hpp"
 
 #include <algorithm>
 #include <vector>
@@ -87,9 +88,13 @@ dispatch_result set_user(connection_call& c) {
     return dispatch_result::postponed();
   const auto rules =
       users::with_hashed_passwords(c.arguments.subspan(3, std::min(c.size() - 3, users::most_rule_bytes + 1)));
-  if (const auto error = users::check_rules(rules, command_rule_check(c.connection.node.table)); !error.empty())
+  const auto own_names = command_rule_check(c.connection.node.table);
+  const auto all_names = users::with_newer_names(own_names);
+  if (const auto error = users::check_rules(rules, all_names); !error.empty())
     return c.error(error);
-  return submit_user_change(c, users::set_user_entry(c[2], rules), c[2]);
+  // A later release may have a command that a rule forbids. But release 0.4 could not restore a user with that rule.
+  const auto kept = users::without_idle_rules(rules, c.connection.node.level >= 4 ? all_names : own_names);
+  return submit_user_change(c, users::set_user_entry(c[2], kept), c[2]);
 }
 
 dispatch_result delete_users(connection_call& c) {

@@ -1,5 +1,7 @@
 #include "app/users/user.hpp"
 
+#include "app/kv/databases.hpp"
+#include "app/users/newer_rules.hpp"
 #include "app/users/passwords.hpp"
 
 #include <algorithm>
@@ -12,6 +14,23 @@ using fault = std::string_view; ///< Empty: there is none.
 
 constexpr fault bad_syntax = "Syntax error";
 constexpr fault no_such_password = "The password you are trying to remove from the user does not exist";
+
+/// The commands and categories of Redis 8.8 and Valkey 9.1 that Troupe lacks, each between blanks.
+/// A name with a dot at its end stands for all commands of a module that comes with them.
+constexpr std::string_view newer_names =
+    " arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop"
+    " arring arscan arseek arset client|capa client|import-source clusterscan commandlog digest hotkeys increx"
+    " script|show trimslots vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim"
+    " xackdel xcfgset xdelex xidmprecord xnack"
+    " @array @bloom @cms @cuckoo @json @search @tdigest @timeseries @topk"
+    " _ft. bf. cf. cms. ft. json. search. tdigest. timeseries. topk. ts. ";
+
+bool is_newer_name(std::string_view name) {
+  const auto is_listed = [](std::string_view part) {
+    return newer_names.find(' ' + std::string{part} + ' ') != std::string_view::npos;
+  };
+  return is_listed(name) || is_listed(name.substr(0, name.find('|'))) || is_listed(name.substr(0, name.find('.') + 1));
+}
 
 std::string lowered(std::string text) {
   for (auto& each : text)
@@ -75,6 +94,21 @@ fault add_commands(selector& to, const std::string& rule, const command_check& c
   return {};
 }
 
+/// Valkey 9.1 has such rules. No entry has them: see `without_idle_rules`.
+bool is_database_rule(std::string_view word) {
+  return word == "alldbs" || word == "resetdbs" || word.starts_with("db=");
+}
+
+fault check_databases(const std::string& word) {
+  const auto listed = ',' + word.substr(3) + ',';
+  if (word.starts_with("db=") && listed.find_first_not_of("0123456789,") != std::string::npos)
+    return bad_syntax;
+  for (unsigned number = 0; word != "alldbs" && number < kv::databases::count; ++number)
+    if (listed.find(',' + std::to_string(number) + ',') == std::string::npos)
+      return "Troupe cannot limit a user to some databases; write alldbs, and limit it by key patterns";
+  return {};
+}
+
 fault apply_to_selector(selector& to, const std::string& rule, const command_check& check) {
   const auto word = lowered(rule);
   if (has_blank(rule))
@@ -87,6 +121,8 @@ fault apply_to_selector(selector& to, const std::string& rule, const command_che
     return add_commands(to, word == "allcommands" ? "+@all" : "-@all", check);
   if (word.starts_with('+') || word.starts_with('-'))
     return add_commands(to, word, check);
+  if (check && is_database_rule(word))
+    return check_databases(word);
   if (word == "resetkeys")
     to.keys.clear();
   else if (word == "resetchannels")
@@ -96,14 +132,27 @@ fault apply_to_selector(selector& to, const std::string& rule, const command_che
   return {};
 }
 
-fault add_selector(user& to, const std::string& rules, const command_check& check) {
+/// Returns the rules between a selector's parentheses.
+std::vector<std::string> rules_within(const std::string& selector) {
+  std::vector<std::string> all;
+  for (std::size_t at = 1; at + 1 < selector.size(); at += all.back().size() + 1)
+    all.push_back(selector.substr(at, std::min(selector.find(' ', at), selector.size() - 1) - at));
+  return all;
+}
+
+/// Returns rule `i`. If that opens a selector, adds those up to its end, and moves `i` there.
+std::string whole_rule(std::span<const std::string> rules, std::size_t& i) {
+  auto rule = rules[i];
+  while (rule.starts_with('(') && !rule.ends_with(')') && ++i < rules.size())
+    rule += " " + rules[i];
+  return rule;
+}
+
+fault add_selector(user& to, const std::string& rule, const command_check& check) {
   auto& added = to.selectors.emplace_back();
-  for (std::size_t at = 0; at < rules.size();) {
-    const auto end = std::min(rules.find(' ', at), rules.size());
-    if (const auto wrong = apply_to_selector(added, rules.substr(at, end - at), check); !wrong.empty())
+  for (const auto& each : rules_within(rule))
+    if (const auto wrong = apply_to_selector(added, each, check); !wrong.empty())
       return wrong;
-    at = end + 1;
-  }
   return {};
 }
 
@@ -135,7 +184,7 @@ fault apply_to_user(user& to, const std::string& rule, const command_check& chec
   } else if (word.starts_with('#') || word.starts_with('!')) {
     return change_passwords(to, rule);
   } else if (word.starts_with('(')) {
-    return add_selector(to, rule.substr(1, rule.size() - 2), check);
+    return add_selector(to, rule, check);
   } else {
     return apply_to_selector(to.selectors.front(), rule, check);
   }
@@ -151,12 +200,9 @@ std::string apply_all(user& to, std::span<const std::string> rules, const comman
     return "ERR the rules take more than 16 KiB; use patterns and categories";
   for (std::size_t i = 0; i < rules.size(); ++i) {
     const auto& first = rules[i];
-    auto rule = first;
-    while (rule.starts_with('(') && !rule.ends_with(')')) {
-      if (++i == rules.size())
-        return "ERR Unmatched parenthesis in acl selector starting at '" + first + "'.";
-      rule += " " + rules[i];
-    }
+    const auto rule = whole_rule(rules, i);
+    if (i == rules.size())
+      return "ERR Unmatched parenthesis in acl selector starting at '" + first + "'.";
     if (const auto wrong = apply_to_user(to, rule, check); !wrong.empty() && !(check && wrong == no_such_password))
       return "ERR Error in ACL SETUSER modifier '" + rule + "': " + std::string{wrong};
   }
@@ -215,6 +261,30 @@ std::vector<std::string> user::rules() const {
 std::string check_rules(std::span<const std::string> rules, const command_check& check) {
   user anybody;
   return apply_all(anybody, rules, check);
+}
+
+command_check with_newer_names(command_check check) {
+  return [check = std::move(check)](std::string_view rule) {
+    return is_newer_name(rule.substr(1)) ? fault{} : check(rule);
+  };
+}
+
+std::vector<std::string> without_idle_rules(std::span<const std::string> rules, const command_check& check) {
+  const auto is_idle = [&check](const std::string& rule) {
+    const auto word = lowered(rule);
+    return is_database_rule(word) || ((word.starts_with('+') || word.starts_with('-')) && !check(word).empty());
+  };
+  std::vector<std::string> kept;
+  for (std::size_t i = 0; i < rules.size(); ++i) {
+    if (auto rule = whole_rule(rules, i); rule.starts_with('(')) {
+      auto within = rules_within(rule);
+      std::erase_if(within, is_idle);
+      kept.push_back('(' + joined(within) + ')');
+    } else if (!is_idle(rule)) {
+      kept.push_back(std::move(rule));
+    }
+  }
+  return kept;
 }
 
 std::vector<std::string> with_hashed_passwords(std::span<const std::string_view> rules) {
