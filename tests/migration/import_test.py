@@ -3,6 +3,7 @@ import os
 import re
 import signal
 import threading
+import time
 import unittest
 
 import redis
@@ -338,14 +339,12 @@ class Remedies(Case):
 
 class RedisCluster(Case):
     def test_a_source_needs_all_slots_from_the_start_to_the_switch(self):
-        bus_ports = free_port(), free_port()
-        source, other = (self.source("--cluster-enabled", "yes", "--cluster-port", port, "--cluster-config-file",
-                                     f"{port}.conf") for port in bus_ports)
+        source, other = cluster_node(self), cluster_node(self)
         [node] = self.cluster(1)
         source("CLUSTER", "ADDSLOTSRANGE", 0, 5460, 5462, 16383)
         start_import(self, source, [node], "--finish").require_end(1, "16383 of 16384 slots", "Nothing was written")
         source("CLUSTER", "ADDSLOTS", 5461)
-        source("CLUSTER", "MEET", "127.0.0.1", other.port, bus_ports[1])
+        source("CLUSTER", "MEET", "127.0.0.1", other.port, other.bus)
         wait_for(lambda: source("SET", "k", "v"), "the Redis Cluster")
         importer = follow(self, source, [node])
         source("RESTORE-ASKING", "moved", 0, source("DUMP", "k"))
@@ -357,14 +356,28 @@ class RedisCluster(Case):
         self.assertEqual(node("MGET", "k", "moved"), [b"v", b"v"])
 
 
-def redis_cluster(case):
+def cluster_node(case, *settings):
+    bus = free_port()
+    node = case.source("--cluster-enabled", "yes", "--cluster-port", bus, "--cluster-config-file", f"{bus}.conf",
+                       *settings)
+    node.bus = bus
+    return node
+
+
+def require_command(case, source, *names):
+    """Returns the first of these commands that the source has."""
+    found = [each for each in names if source("COMMAND", "INFO", each) != [None]]
+    if not found:
+        case.skipTest(f"the source lacks {names[0]}; see script/soak newer")
+    return found[0]
+
+
+def redis_cluster(case, *settings):
     """Returns three masters, and a function that sends a command to the master of its first key."""
-    buses = [free_port() for _ in range(3)]
-    masters = [case.source("--cluster-enabled", "yes", "--cluster-port", port, "--cluster-config-file", f"{port}.conf")
-               for port in buses]
+    masters = [cluster_node(case, *settings) for _ in range(3)]
     for number, each in enumerate(masters):
         each("CLUSTER", "ADDSLOTSRANGE", 5500 * number, min(5500 * number + 5499, 16383))
-        each("CLUSTER", "MEET", "127.0.0.1", masters[0].port, buses[0])
+        each("CLUSTER", "MEET", "127.0.0.1", masters[0].port, masters[0].bus)
     wait_for(lambda: all(b"cluster_state:ok" in each("CLUSTER", "INFO") for each in masters), "the Redis Cluster")
     return masters, lambda *words: masters[redis.crc.key_slot(words[1].encode()) // 5500](*words)
 
@@ -409,6 +422,175 @@ class WholeCluster(Case):
         self.play("--sharded")
 
 
+class AnnouncedNames(Case):
+    def play(self, bind):
+        """The masters announce the name 127.0.0.2. Returns what the importer has printed, and the addresses it uses."""
+        masters, write = redis_cluster(self, "--cluster-announce-hostname", "127.0.0.2", "--bind", *bind)
+        [node] = self.cluster(1, level=3)
+        wait_for(lambda: masters[0]("CLUSTER", "NODES").count(b",127.0.0.2") == 3, "the names")
+        for key, master in zip("abc", masters):
+            write("SET", key, key)
+            master("ACL", "SETUSER", "mover", "on", ">secret", "+info", "+psync", "+replconf", "+cluster|nodes")
+        (self.folder / "password").touch(0o600)
+        (self.folder / "password").write_text("secret")
+        importer = follow(self, masters[0], [node], "--from-user", "mover", "--from-password-file", "password")
+        importer.wait_for_line("switching is safe")
+        self.assertEqual(node("MGET", *"abc"), [b"a", b"b", b"c"])
+        links = b"".join(each("CLIENT", "LIST", "TYPE", "replica") for each in masters)
+        return importer.output(), re.findall(r"laddr=([\d.]+)", links.decode())
+
+    def test_masters_are_reached_by_name(self):
+        self.assertEqual(self.play(["127.0.0.1", "127.0.0.2"])[1], ["127.0.0.1", "127.0.0.2", "127.0.0.2"])
+
+    def test_a_name_that_leads_nowhere_gives_way_to_the_address(self):
+        output, used = self.play(["127.0.0.1"])
+        self.assertEqual((output.count("does not lead to its master"), used), (2, ["127.0.0.1"] * 3))
+
+
+class SourceFailover(Case):
+    def pair(self):
+        old = self.source()
+        new = self.source("--replicaof", "127.0.0.1", old.port)
+        old("INCR", "n")
+        wait_for(lambda: new("EXISTS", "n") and "state=online" in old.info("slave0"), "the replica")
+        return old, new
+
+    def test_no_run_finishes_at_a_demoted_master(self):
+        for shape in [1], [3, "--sharded"]:
+            (old, new), node = self.pair(), self.cluster(*shape, level=3)[0]
+            importer = follow(self, old, [node])
+            old("FAILOVER", "TO", "127.0.0.1", new.port)
+            importer.require_end(1, "a replica now", f"--from {new.address}", "to resume")
+            wait_for(lambda: new("INCR", "n"), "the new master")
+            start_import(self, old, [node], "--finish").require_end(1, "a replica now", f"--from {new.address}")
+            start_import(self, new, [node], "--finish").require_end(0, "resumed at offset")
+            self.assertEqual(node("GET", "n"), b"2")
+
+    def test_writes_that_a_failover_holds_back_have_not_stopped(self):
+        (old, new), [node] = self.pair(), self.cluster(1)
+        importer = follow(self, old, [node])
+        new.child.send_signal(signal.SIGSTOP)
+        old("INCR", "n")
+        old("FAILOVER", "TO", "127.0.0.1", new.port)
+        importer.wait_for_line("the source is in a failover")
+        verdicts = importer.output().count("switching is safe")
+        old("FAILOVER", "ABORT")
+        importer.wait_for_line("switching is safe", verdicts + 1)
+
+    def test_an_import_that_began_at_a_replica_finishes_there(self):
+        (master, replica), [node] = self.pair(), self.cluster(1)
+        follow(self, replica, [node]).kill()
+        start_import(self, replica, [node], "--finish").require_end(0, f"pause its master {master.address}")
+        self.assertEqual(node("GET", "n"), b"1")
+
+    def test_the_other_masters_tell_that_one_was_replaced(self):
+        (masters, _), [node] = redis_cluster(self, "--cluster-node-timeout", 600_000), self.cluster(1, level=3)
+        old, new = masters[0], cluster_node(self)
+        for each in masters:
+            new("CLUSTER", "MEET", "127.0.0.1", each.port, each.bus)
+        wait_for(lambda: new("CLUSTER", "REPLICATE", old("CLUSTER", "MYID")), "the new node")
+        wait_for(lambda: all(each("CLUSTER", "REPLICAS", old("CLUSTER", "MYID")) for each in masters), "the gossip")
+        wait_for(lambda: len({each("CLUSTER", "INFO").split(b"my_epoch:")[1][:2] for each in masters}) == 3, "epochs")
+        old("CONFIG", "SET", "repl-ping-replica-period", 3600)
+        old("INCR", "b")
+        wait_for(lambda: new("DBSIZE") == 1, "the replica")
+        importer = follow(self, masters[1], [node])
+        importer.wait_for_line("switching is safe")
+        old("CLUSTER", "FORGET", new("CLUSTER", "MYID"))
+        new("CLUSTER", "FAILOVER", "TAKEOVER")
+        importer.wait_for_line("disagree on who owns the slots")
+        old("CLUSTER", "MEET", "127.0.0.1", new.port, new.bus)
+        importer.require_end(1, "a replica now", "to resume")
+        wait_for(lambda: new("INCR", "b"), "the new master")
+        start_import(self, new, [node], "--finish").require_end(0, "resumed at offset")
+        self.assertEqual(node("GET", "b"), b"2")
+
+
+class SlotCommands(Case):
+    def test_a_flushed_slot_is_imported_and_a_migration_is_named(self):
+        # Renamed commands let any Redis send what newer ones send.
+        source = self.source("--rename-command", "CLUSTER", "", "--rename-command", "SADD", "CLUSTER")
+        [node] = self.cluster(1, level=3)
+        source("MSET", "a", 1, "b", 2)
+        importer = follow(self, source, [node])
+        source("CLUSTER", "FLUSHSLOT", redis.crc.key_slot(b"b"))
+        source("CLUSTER", "SYNCSLOTS", "ACK")
+        importer.require_end(1, f"{source.address} is migrating slots", "must begin again")
+        self.assertEqual(node("KEYS", "*"), [b"a"])
+
+
+class NewerSource(Case):
+    def test_a_migration_of_whole_slots_is_named(self):
+        name = require_command(self, self.source(), "cluster|migration", "cluster|migrateslots")
+        masters, write = redis_cluster(self)
+        write("SET", "b", 1)
+        importer = follow(self, masters[0], self.cluster(1, level=3))
+        if name == "cluster|migration":
+            masters[1]("CLUSTER", "MIGRATION", "IMPORT", 0, 5000)
+        else:
+            masters[0]("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 5000, "NODE", masters[1]("CLUSTER", "MYID"))
+        importer.require_end(1, "import while no slot moves")
+
+    def test_keepref_is_dropped(self):
+        source = self.source()
+        require_command(self, source, "xdelex")
+        [node] = self.cluster(1)
+        follow(self, source, [node]).kill()
+        for options in "KEEPREF MAXLEN ~ 9 LIMIT 10", "KEEPREF", "NOMKSTREAM MAXLEN 5 KEEPREF":
+            source("XADD", "s", *options.split(), "*", "keepref", "limit")
+        source("XTRIM", "s", "MAXLEN", 2, "KEEPREF")
+        start_import(self, source, [node], "--finish").require_end(0)
+        self.require_equal(source, node)
+
+    def test_only_redis_tells_what_a_copy_with_due_fields_holds(self):
+        source = self.source()
+        require_command(self, source, "hexpire")
+        [node], [old] = self.cluster(1, level=4), self.cluster(1, level=3)
+        source("DEBUG", "SET-ACTIVE-EXPIRE", 0)
+        importer, old_importer = follow(self, source, [node]), follow(self, source, [old])
+        for key, value in ("small", "v"), ("large", "v" * 100):
+            source("HSET", key, "due", value, "stays", value)
+            source("HPEXPIRE", key, 50, "FIELDS", 1, "due")
+            due_at = time.time() + 0.06
+            wait_for(lambda: time.time() > due_at, "the deadline")
+            source("COPY", key, f"{key}-copy")
+        old_importer.require_end(1, "troupe upgrade finish")
+        if b"valkey_version" in source("INFO"):
+            importer.require_end(1, "Have clients of Valkey do without it")
+            return
+        wait_for(lambda: node("EXISTS", "large-copy"), "the copy")
+        for key in "small-copy", "large-copy":
+            self.assertEqual([source("HLEN", key), node("HLEN", key)], [2, 2])
+        start_import(self, source, [node], "--finish").require_end(0)
+        self.assertEqual(node("HKEYS", "small-copy"), [b"stays"])
+
+
+class Users(Case):
+    def test_rules_of_newer_servers_are_stored_as_the_level_allows(self):
+        every = "db=" + ",".join(map(str, range(16)))
+        line = f"on nopass ~a* alldbs +@all -xdelex -@json -JSON.SET -del (~b* +get ALLDBS) ({every} +client|capa)"
+        for level, first, last in (3, "", ""), (4, " -xdelex -@json -json.set", " +client|capa"):
+            [node] = self.cluster(1, level=level)
+            node("ACL", "SETUSER", "app", "sanitize-payload", *line.split(), "(~alldbs alldbs)")
+            for rule in "db=0", "resetdbs", "(+get db=1,2)", every.replace(",1,", ","):
+                self.assertRaisesRegex(redis.ResponseError, "cannot limit", node, "ACL", "SETUSER", "app", "off", rule)
+            for rule in "-xdele", "-", "+client|frob", "-frob.set":
+                self.assertRaisesRegex(redis.ResponseError, "Unknown command", node, "ACL", "SETUSER", "app", rule)
+            self.assertEqual(node("ACL", "LIST")[0].decode(),
+                             f"user app on nopass sanitize-payload ~a* resetchannels +@all{first} -del "
+                             f"(~b* resetchannels -@all +get) (resetchannels -@all{last}) "
+                             "(~alldbs resetchannels -@all)")
+            commands = "INCR a", "GET b", "DEL a", "INCR b"
+            self.assertEqual([node("ACL", "DRYRUN", "app", *each.split()) == b"OK" for each in commands],
+                             [True, True, False, False])
+
+    def test_a_rule_may_name_any_command_or_category_of_the_source(self):
+        source, [node] = self.source(), self.cluster(1, level=4)
+        for name in source("COMMAND", "LIST") + [b"@" + each for each in source("ACL", "CAT")]:
+            source("ACL", "SETUSER", "app", "reset", "+@all", b"-" + name, b"(+" + name + b")")
+            self.assertEqual(node("ACL", "SETUSER", "app", "reset", *source("ACL", "LIST")[0].split()[2:]), b"OK")
+
+
 class IntoShards(Case):
     def test_one_redis_is_followed_until_a_command_crosses_slots(self):
         source, nodes = self.source(), self.cluster(3, "--sharded", level=3)
@@ -416,6 +598,8 @@ class IntoShards(Case):
         importer = follow(self, source, nodes)
         source("MSET", "{u}a", 3, "{u}b", 4)
         wait_for(lambda: nodes[0]("MGET", "a", "b", "{u}b") == [b"1", b"2", b"4"], "the keys")
+        source.ask_all(0, [*(("SET", key, 1) for key in "cdef"), ("DEL", "c", "{u}a", "d"), ("UNLINK", "e", "{u}b")])
+        wait_for(lambda: sorted(nodes[0]("KEYS", "*")) == [b"a", b"b", b"f"], "the deletions")
         self.assertRaises(redis.ResponseError, nodes[0], "SET", "c", 1)
         source("RENAME", "a", "b")
         importer.require_end(1, "RENAME", "slots")
@@ -423,19 +607,25 @@ class IntoShards(Case):
         self.assertEqual(nodes[0]("INCR", "b"), 3)
 
 
-class ExpiringFields(Case):
-    def test_a_copy_with_due_fields_stops_the_import(self):
-        [node] = self.cluster(1, level=3)
+class DueFields(Case):
+    def copy(self, level, *options):
+        [node] = self.cluster(1, level=level)
         node("TROUPE", "IMPORT", "BEGIN", 1)
         node("TROUPE", "IMPORT", "APPLY", 1, 1, "", 0, 6, "HSET", "h", "f", 5, "g", 1, 0, 3, "COPY", "h", "whole",
              0, 6, "HPEXPIREAT", "h", 1000, "FIELDS", 1, "f")
-        self.assertRaisesRegex(redis.ResponseError, "IMPORTFAILED COPY h.*due", node,
-                               "TROUPE", "IMPORT", "APPLY", 1, 2, "", 0, 3, "COPY", "h", "doubtful")
+        node("TROUPE", "IMPORT", "APPLY", 1, 2, "", 0, 3 + len(options), "COPY", "h", "copy", *options)
+        return node("HPEXPIRETIME", "copy", "FIELDS", 2, "f", "g")
 
+    def test_only_a_marked_copy_at_level_4_takes_them(self):
+        self.assertEqual(self.copy(4, "REPLACE", "REPLACE"), [1000, -1])
+        for words in (3, "REPLACE", "REPLACE"), (4, "REPLACE"):
+            self.assertRaisesRegex(redis.ResponseError, "IMPORTFAILED COPY h.*due", self.copy, *words)
+
+
+class ExpiringFields(Case):
     def test_deadlines_arrive_by_file_stream_and_restore(self):
         source = self.source()
-        if source("COMMAND", "INFO", "hexpire") == [None]:
-            self.skipTest("the source has no deadlines of fields; see script/soak newer")
+        require_command(self, source, "hexpire")
         [node], [old] = self.cluster(1, level=3), self.cluster(1)
 
         def fill(key, size):

@@ -15,6 +15,7 @@
 #include <deque>
 #include <iostream>
 #include <random>
+#include <set>
 
 namespace troupe::importing {
 
@@ -48,6 +49,8 @@ void stop_import_by_signal(int) {
 
 /// The reader's advice is for a saved file.
 std::string advice_for_live_source(const std::string& words) {
+  if (words.find("during a slot migration") != words.npos)
+    return "the source is migrating slots, so a copy could lack keys; import while no slot moves";
   const auto end = std::min(words.find(" in a spare copy"), words.find(" in the source ("));
   return "the source's RDB file: " + words.substr(0, end) + (end == words.npos ? "" : " at the source");
 }
@@ -74,6 +77,12 @@ struct followed_source {
   instant stored_at{}; ///< When all its stores last got its position.
 };
 
+/// What the masters of the source report together.
+struct source_report {
+  std::optional<std::int64_t> offset; ///< Their sum. Nothing if it proves nothing.
+  std::string doubt = {};             ///< Why there is no offset, as the rest of a sentence about the source.
+};
+
 class import_run {
 public:
   explicit import_run(const import_settings& settings) : settings_{settings} {}
@@ -92,9 +101,9 @@ public:
       return abort_import();
     if (const auto& state = target_->state(); !state.is_following && state.keys > 0 && !settings_.flushes)
       refuse_keys();
-    find_sources();
     const auto& state = target_->state();
     const bool resumes = state.is_following && !settings_.flushes && (!state.positions.empty() || state.keys > 0);
+    find_sources(resumes);
     resumes ? resume() : copy_keys();
     follow();
     remedy_ = target_->limits().is_sharded ? how_to_find_out : remedy_;
@@ -179,14 +188,20 @@ private:
     return exit_code::ok;
   }
 
-  void find_sources() {
+  void find_sources(bool resumes) {
     const auto notify = [this](const std::string& line) { print(line); };
     const auto masters = replication_link{settings_, {settings_.from}, notify}.find_masters();
     target_->follow(masters);
     if (masters.size() > 1)
       print("the source is a Redis Cluster of " + std::to_string(masters.size()) + " masters; offsets are their sums");
-    for (const auto& each : masters)
-      static_cast<void>(sources_.emplace_back(sources_.size(), settings_, each, notify).link.require_status());
+    for (const auto& each : masters) {
+      auto& added = sources_.emplace_back(sources_.size(), settings_, each, notify);
+      if (resumes && std::ranges::any_of(target_->positions_of(added.number), &source_position::is_of_master))
+        added.link.expect_master();
+      if (const auto master = added.link.require_status().replica_of)
+        print("the source is a replica: before the switch, pause its master " + in_plain(to_string(*master), 300)
+              + ", and let the replica catch up");
+    }
   }
 
   [[nodiscard]] std::int64_t sum_of_offsets() const {
@@ -268,6 +283,7 @@ private:
       keys += load_file(each, files[each.number]);
     for (auto& each : sources_) {
       each.position.history = each.link.history();
+      each.position.is_of_master = each.link.needs_master();
       target_->apply(each.number, {}, each.position, true);
     }
     remedy_ = how_to_resume;
@@ -390,7 +406,7 @@ private:
     if (!step && !is_for_all)
       return false;
     const auto writes = step ? step->writes : 0;
-    from.position = {from.link.history(), decoder.offset(), decoder.database()};
+    from.position = {from.link.history(), decoder.offset(), decoder.database(), from.link.needs_master()};
     target_->apply(from.number, std::move(step).value_or(import_step{}), from.position, is_for_all);
     from.link.acknowledge(decoder.offset());
     writes_ += writes;
@@ -401,39 +417,49 @@ private:
     return true;
   }
 
+  /// Asks every master for its role, its slots and its offset. Throws if one is no longer the master of those slots.
+  source_report ask_masters() {
+    std::int64_t sum = 0;
+    std::set<std::string> topologies;
+    for (auto& each : sources_) {
+      const auto its = each.link.status();
+      if (its && its->has_lost_master)
+        return {{}, "is a replica that has lost its master"};
+      if (!its || !each.link.is_connected() || its->history != each.link.history())
+        return {{}, "does not reply"};
+      if (its->is_failing_over)
+        return {{}, "is in a failover"};
+      sum += its->offset;
+      topologies.insert(its->topology);
+    }
+    if (topologies.size() > 1) // A master that is cut off does not know that it was replaced.
+      return {{}, "has masters that disagree on who owns the slots, as in a failover; see redis-cli --cluster check"};
+    return {sum};
+  }
+
   /// Shows the lag. Returns whether switching is safe. No master is behind its position, so equal sums mean that each
   /// is at its own.
   bool compare_offsets(std::int64_t offset, bool is_quiet) {
-    std::optional<source_status> source{std::in_place};
-    bool has_lost_master = false;
-    for (auto& each : sources_) {
-      const auto its = each.link.is_connected() ? each.link.status() : std::nullopt;
-      has_lost_master = its && its->has_lost_master;
-      if (!its || has_lost_master || its->history != each.link.history()) {
-        source.reset();
-        break;
-      }
-      source->offset += its->offset;
-    }
-    const bool is_safe = source && source->offset == offset && is_quiet;
+    const auto source = ask_masters();
+    const bool is_safe = source.offset == offset && is_quiet;
     if (is_safe && !is_reported_safe_)
       print("switching is safe while the source's clients stay stopped: no write for 2 s, and both offsets are "
             + std::to_string(offset) + (settings_.finishes ? "" : ". To switch, run troupe import with --finish"));
     // A PING of the source makes the offsets differ for a moment, and changes nothing.
-    const bool keeps_up = source && offset >= std::exchange(source_offset_, source->offset);
+    const bool keeps_up = source.offset && offset >= std::exchange(source_offset_, *source.offset);
     const bool stays_safe = is_safe || (is_reported_safe_ && keeps_up && is_quiet);
     if (is_reported_safe_ && !stays_safe)
-      print(std::string{"switching is no longer safe: the source "}
-            + (source                ? (is_quiet ? "is ahead, and its stream does not arrive" : "takes writes")
-                   : has_lost_master ? "has lost its master"
-                                     : "does not reply"));
+      print("switching is no longer safe: the source "
+            + (!source.offset ? source.doubt
+                   : is_quiet ? "is ahead, and its stream does not arrive"
+                              : "takes writes"));
     is_reported_safe_ = stays_safe;
-    const auto lag = source
-        ? size_in_words(static_cast<std::uint64_t>(std::max<std::int64_t>(source->offset - offset, 0)))
+    const auto lag = source.offset
+        ? size_in_words(static_cast<std::uint64_t>(std::max<std::int64_t>(*source.offset - offset, 0)))
         : "unknown";
     show("following: offset " + std::to_string(offset) + ", lag " + lag + ", " + std::to_string(writes_) + " writes"
          + (stays_safe               ? ", safe to switch"
-                : has_lost_master    ? ", not safe to switch: the source is a replica that has lost its master"
+                : !source.offset     ? ", not safe to switch: the source " + source.doubt
                 : settings_.finishes ? ", waiting for them to stop"
                                      : ""));
     return is_safe;

@@ -24,27 +24,33 @@ struct must_begin_again {
 
 /// A place in a source's stream of writes.
 struct source_position {
-  std::string history;     ///< The source's replication id.
-  std::int64_t offset = 0; ///< Of the last byte before this place.
-  unsigned database = 0;   ///< The source does not repeat SELECT when a replica resumes.
+  std::string history;       ///< The source's replication id.
+  std::int64_t offset = 0;   ///< Of the last byte before this place.
+  unsigned database = 0;     ///< The source does not repeat SELECT when a replica resumes.
+  bool is_of_master = false; ///< The import has followed a master, so no replica can tell that it is complete.
 
   friend bool operator==(const source_position&, const source_position&) = default;
 };
 
 /// A store's positions, by `source_master::name`. It keeps them as text, with a line for each.
+/// A plus before the offset stands for `is_of_master`. Earlier releases read that as the same number.
 using position_list = std::map<std::string, source_position>;
 
 [[nodiscard]] inline std::string text_of(const position_list& positions) {
   std::ostringstream out;
   for (const auto& [name, each] : positions)
-    out << each.history << ' ' << each.offset << ' ' << each.database << (name.empty() ? "" : ' ' + name + '\n');
+    out << each.history << (each.is_of_master ? " +" : " ") << each.offset << ' ' << each.database
+        << (name.empty() ? "" : ' ' + name + '\n');
   return out.str();
 }
 
 [[nodiscard]] inline position_list positions_in(const std::string& text) {
   position_list all;
   std::istringstream in{text};
-  for (source_position found; in >> found.history >> found.offset >> found.database;) {
+  for (source_position found; in >> found.history >> std::ws;) {
+    found.is_of_master = in.peek() == '+';
+    if (!(in >> found.offset >> found.database))
+      break;
     std::string name;
     in >> name;
     all[name] = found;

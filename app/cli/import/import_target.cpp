@@ -95,6 +95,10 @@ std::string import_target::failure_in_words(const std::string& failure) const {
   const bool needs_level_3 = failure.find("only the first 16 MiB") != std::string::npos
       || (!limits_.has_level_3 && failure.starts_with("APPEND"));
   const auto words = "the cluster has refused " + in_plain(failure, 600);
+  if (failure.find("fields that are due") != std::string::npos)
+    return words
+        + "; from Redis that needs feature level 4, so first run troupe upgrade finish. Have clients of Valkey do "
+          "without it";
   if (!needs_level_3)
     return words + "; have the source's clients do without that form of the command";
   return limits_.has_level_3 ? words : words + "; first run troupe upgrade finish, which allows 48 MiB";

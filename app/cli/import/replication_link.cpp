@@ -32,9 +32,15 @@ std::optional<source_status> status_in_info(const std::string& info) {
   const auto offset = strict_integer(field_of_info(info, "master_repl_offset"));
   if (!offset)
     return std::nullopt;
-  return source_status{field_of_info(info, "master_replid"), field_of_info(info, "master_replid2"), *offset,
-                       strict_integer(field_of_info(info, "second_repl_offset")).value_or(0),
-                       field_of_info(info, "master_link_status") == "down"};
+  source_status found{field_of_info(info, "master_replid"),
+                      field_of_info(info, "master_replid2"),
+                      *offset,
+                      strict_integer(field_of_info(info, "second_repl_offset")).value_or(0),
+                      field_of_info(info, "master_link_status") == "down",
+                      field_of_info(info, "master_failover_state") == "waiting-for-sync"};
+  if (const auto port = strict_integer(field_of_info(info, "master_port")))
+    found.replica_of = {field_of_info(info, "master_host"), static_cast<std::uint16_t>(*port)};
+  return found;
 }
 
 } // namespace
@@ -63,7 +69,7 @@ void replication_link::fail(const resp_reply& why) const {
 source_cluster replication_link::cluster_in(const resp_reply& nodes) const {
   if (nodes.what != resp_reply::kind::bulk)
     fail(nodes);
-  source_cluster found{nodes.text, master_.address, settings_.source_access.credentials != nullptr};
+  source_cluster found{nodes.text, master_.address};
   if (found.is_migrating)
     fail({resp_reply::kind::error,
           "it is a node of a Redis Cluster, and is migrating slots away, so a copy could lack keys; import while no "
@@ -71,10 +77,36 @@ source_cluster replication_link::cluster_in(const resp_reply& nodes) const {
   return found;
 }
 
-void replication_link::require_own_slots(const resp_reply& nodes) const {
-  if (cluster_in(nodes).own_slots != master_.slots)
+source_status replication_link::checked(source_status status, const resp_reply& nodes) {
+  if (is_in_redis_cluster_) {
+    const auto cluster = cluster_in(nodes);
+    if (cluster.own_slots != master_.slots)
+      fail({resp_reply::kind::error,
+            "slots have moved to or from it, so a copy could lack keys; import while no slot moves"});
+    status.topology = cluster.topology();
+  }
+  if (status.replica_of && needs_master_)
     fail({resp_reply::kind::error,
-          "slots have moved to or from it, so a copy could lack keys; import while no slot moves"});
+          "it is a replica now, as after a failover, and may lack writes; go on at its master, with --from "
+              + to_string(*status.replica_of)});
+  needs_master_ = !status.replica_of;
+  return status;
+}
+
+endpoint replication_link::reachable_address(const source_master& master) const {
+  if (master.announced_name.empty())
+    return master.address;
+  endpoint named{master.announced_name, master.address.port};
+  const auto deadline = now() + std::min<duration>(settings_.timeout, 10s);
+  auto connection = connection_to({named}, settings_.source_access, settings_.timeout);
+  const auto nodes = connection.try_once({{"CLUSTER", "NODES"}}, {deadline, deadline}).replies.front();
+  const bool has_replied = nodes.what == resp_reply::kind::bulk;
+  if (has_replied && source_cluster{nodes.text, named}.own_id == master.id)
+    return named;
+  notify_("the announced name " + in_plain(to_string(named), 300) + " does not lead to its master ("
+          + (has_replied ? "another node replies" : in_plain(nodes.text, 400)) + "); trying "
+          + to_string(master.address));
+  return master.address;
 }
 
 resp_reply replication_link::ask(const std::vector<std::string>& command) {
@@ -93,14 +125,16 @@ std::vector<source_master> replication_link::find_masters() {
     fail({resp_reply::kind::error,
           "its Redis Cluster has only " + std::to_string(slots)
               + " of 16384 slots, so a copy could lack keys; see redis-cli --cluster check"});
-  return found.own_slots.all() ? std::vector{master_} : std::move(found.masters);
+  if (found.own_slots.all())
+    return {master_};
+  for (auto& each : found.masters)
+    each.address = reachable_address(each);
+  return std::move(found.masters);
 }
 
 source_status replication_link::require_status() {
   auto found = read_info();
-  if (is_in_redis_cluster_)
-    require_own_slots(ask({"CLUSTER", "NODES"}));
-  return found;
+  return checked(std::move(found), is_in_redis_cluster_ ? ask({"CLUSTER", "NODES"}) : resp_reply{});
 }
 
 source_status replication_link::read_info() {
@@ -111,6 +145,7 @@ source_status replication_link::read_info() {
   if (!found || field_of_info(reply.text, "server_name") == "troupe")
     fail({resp_reply::kind::error, "it is no Redis or Valkey that takes replicas; use troupe backup and restore"});
   is_in_redis_cluster_ = field_of_info(reply.text, "cluster_enabled") == "1";
+  master_.is_valkey = !field_of_info(reply.text, "valkey_version").empty();
   return *found;
 }
 
@@ -120,11 +155,10 @@ std::optional<source_status> replication_link::status() {
   if (is_in_redis_cluster_)
     questions.push_back({"CLUSTER", "NODES"});
   const auto replies = observer_.try_once(questions, {deadline, deadline}).replies;
-  if (replies.back().what != resp_reply::kind::bulk)
+  auto found = status_in_info(replies.front().text);
+  if (!found || replies.back().what != resp_reply::kind::bulk)
     return std::nullopt;
-  if (is_in_redis_cluster_)
-    require_own_slots(replies.back());
-  return status_in_info(replies.front().text);
+  return checked(std::move(*found), replies.back());
 }
 
 bool replication_link::read_more() {
@@ -231,12 +265,14 @@ void replication_link::reconnect() {
     return keep(std::exchange(unread_, {}));
   }
   socket().close();
+  const bool may_pass = reply.is_lost() || reply.is_error("NOMASTERLINK") || backup::is_no_leader(reply);
+  if (may_pass && now() - *broken_at_ <= settings_.timeout)
+    return;
+  static_cast<void>(status()); // It throws if a failover is the cause.
   if (reply.text.starts_with("+FULLRESYNC"))
     throw must_begin_again{"the source no longer has its writes behind offset " + std::to_string(received_)
                            + "; unless it has restarted, raise its repl-backlog-size"};
-  const bool may_pass = reply.is_lost() || reply.is_error("NOMASTERLINK") || backup::is_no_leader(reply);
-  if (!may_pass || now() - *broken_at_ > settings_.timeout)
-    fail(reply);
+  fail(reply);
 }
 
 void replication_link::receive(duration wait) {

@@ -18,6 +18,9 @@ struct source_status {
   std::int64_t offset = 0;
   std::int64_t former_end = 0;  ///< The first offset that it does not share with `former_history`.
   bool has_lost_master = false; ///< It is a replica whose link is down, so it may lack writes.
+  bool is_failing_over = false; ///< FAILOVER holds its clients' writes back.
+  std::optional<endpoint> replica_of = {};
+  std::string topology = {}; ///< See `source_cluster::topology`.
 };
 
 /// Failures throw `backup::given_up`, or `must_begin_again` if the source cannot continue its stream.
@@ -33,6 +36,7 @@ public:
   [[nodiscard]] std::vector<source_master> find_masters();
 
   /// Waits up to `--timeout` for the status. Refuses a node of a Redis Cluster whose slots move.
+  /// Refuses a replica if `needs_master`.
   [[nodiscard]] source_status require_status();
   /// Returns nothing if the source does not reply soon. Refuses the same sources.
   [[nodiscard]] std::optional<source_status> status();
@@ -49,6 +53,10 @@ public:
   /// Reports to the source that the cluster has committed all up to `offset`.
   void acknowledge(std::int64_t offset);
 
+  /// Returns whether this run or an earlier one has followed a master here.
+  [[nodiscard]] bool needs_master() const { return needs_master_; }
+  void expect_master() { needs_master_ = true; }
+
   [[nodiscard]] const source_master& master() const { return master_; }
   [[nodiscard]] spool& stream() { return stream_; }
   [[nodiscard]] const std::string& history() const { return history_; }
@@ -57,8 +65,10 @@ public:
 private:
   [[nodiscard]] resp_client& socket() { return replica_.present_connection(); }
   [[noreturn]] void fail(const resp_reply& why) const;
-  /// `nodes` is the source's reply to CLUSTER NODES.
-  void require_own_slots(const resp_reply& nodes) const;
+  /// Checks the source's role and slots, and adds the topology. `nodes` is its reply to CLUSTER NODES, if it has any.
+  [[nodiscard]] source_status checked(source_status status, const resp_reply& nodes);
+  /// Returns the master's announced name if that leads to it, and otherwise its address.
+  [[nodiscard]] endpoint reachable_address(const source_master& master) const;
   [[nodiscard]] source_cluster cluster_in(const resp_reply& nodes) const;
   [[nodiscard]] resp_reply ask(const std::vector<std::string>& command);
   [[nodiscard]] source_status read_info();
@@ -81,6 +91,7 @@ private:
   std::string unread_; ///< Of the reply to PSYNC.
   std::string history_;
   bool is_in_redis_cluster_ = false;
+  bool needs_master_ = !master_.slots.all();
   std::int64_t received_ = 0; ///< The offset of the last byte in `stream_`.
   std::int64_t acknowledged_ = 0;
   instant acknowledged_at_{};

@@ -23,11 +23,16 @@ bool is_scan(std::string_view name) {
 }
 
 /// A master makes an approximate trim exact, and leaves its LIMIT standing. Only replicas accept that.
-void drop_trim_limit(source_command& command) {
-  for (std::size_t i = 2; i + 1 < command.size();) {
-    if (is_word(command[i], "limit"))
-      command.erase(command.begin() + static_cast<std::ptrdiff_t>(i),
-                    command.begin() + static_cast<std::ptrdiff_t>(i + 2));
+/// KEEPREF of Redis 8 only names the default.
+void drop_stream_options(source_command& command) {
+  for (std::size_t i = 2; i < command.size();) {
+    const auto at = command.begin() + static_cast<std::ptrdiff_t>(i);
+    if (is_word(*at, "keepref"))
+      command.erase(at);
+    else if (i + 1 == command.size())
+      break;
+    else if (is_word(*at, "limit"))
+      command.erase(at, at + 2);
     else if (is_word(command[i], "maxlen") || is_word(command[i], "minid"))
       i += command[i + 1] == "=" || command[i + 1] == "~" ? 3 : 2;
     else if (is_word(command[i], "nomkstream"))
@@ -44,6 +49,13 @@ void drop_comparison(source_command& command) {
       command.erase(at, at + 2);
     else
       ++i;
+}
+
+/// A source sends a COPY only if it has copied, so REPLACE changes nothing. Only Redis copies fields that are due.
+void mark_copy(source_command& command, const source_master& from) {
+  const auto is_replace = [](const std::string& each) { return is_word(each, "replace"); };
+  command.erase(std::remove_if(command.begin() + 3, command.end(), is_replace), command.end());
+  command.insert(command.end(), from.is_valkey ? 1 : commands::replaces_of_whole_copy, "REPLACE");
 }
 
 /// Makes a FUNCTION command harmless to repeat.
@@ -97,10 +109,12 @@ std::string file_of_restore(const source_command& restore) {
 
 } // namespace
 
-void adapt_to_troupe(source_command& command, const import_limits& limits) {
+void adapt_to_troupe(source_command& command, const import_limits& limits, const source_master& from) {
   const auto name = lower_case(command[0]);
   if (name == "xadd" || name == "xtrim") {
-    drop_trim_limit(command);
+    drop_stream_options(command);
+  } else if (name == "copy" && command.size() > 2) {
+    mark_copy(command, from);
   } else if (name == "restore-asking") { // A slot's migration. The slot may have left without deletions before.
     command[0] = "RESTORE";
     command.emplace_back("REPLACE");

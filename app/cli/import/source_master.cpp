@@ -11,16 +11,18 @@ namespace troupe::importing {
 
 namespace {
 
-/// Reads `ip:port@bus[,hostname[,...]]`.
-endpoint address_in(const std::string& word, const endpoint& asked, bool prefers_names) {
+/// Reads the address in `ip:port@bus[,hostname[,...]]`.
+endpoint address_in(const std::string& word, const endpoint& asked) {
   const auto address = word.substr(0, word.find_first_of("@,"));
   const auto colon = address.rfind(':');
-  auto host = address.substr(0, colon);
-  if (const auto comma = word.find(','); prefers_names && comma != std::string::npos)
-    if (const auto name = word.substr(comma + 1, word.find(',', comma + 1) - comma - 1); !name.empty())
-      host = name;
+  const auto host = address.substr(0, colon);
   return {host.empty() ? asked.host : host,
           static_cast<std::uint16_t>(strict_integer(address.substr(colon + 1)).value_or(0))};
+}
+
+std::string announced_name_in(const std::string& word) {
+  const auto comma = word.find(',');
+  return comma == std::string::npos ? "" : word.substr(comma + 1, word.find(',', comma + 1) - comma - 1);
 }
 
 /// Adds a slot, or a range such as `0-5460`. Ignores a migration, which stands in brackets.
@@ -56,7 +58,7 @@ bool source_master::has_slots_in(unsigned shard) const {
   return false;
 }
 
-source_cluster::source_cluster(const std::string& nodes, const endpoint& asked, bool prefers_names) {
+source_cluster::source_cluster(const std::string& nodes, const endpoint& asked) {
   enum column : std::size_t { id, address, flags, master, first_slot = 8 };
   std::map<std::string, source_master> all;
   std::string owner;
@@ -66,10 +68,14 @@ source_cluster::source_cluster(const std::string& nodes, const endpoint& asked, 
     const std::vector<std::string> words{std::istream_iterator<std::string>{text}, {}};
     if (words.size() < first_slot)
       continue;
-    const bool is_asked = words[flags].find("myself") != std::string::npos;
-    if (is_asked)
-      owner = words[master] == "-" ? words[id] : words[master];
-    auto& node = all[words[id]] = {is_asked ? asked : address_in(words[address], asked, prefers_names), {}};
+    auto& node = all[words[id]] = {asked, {}, words[id]};
+    if (words[flags].find("myself") != std::string::npos) {
+      own_id = words[id];
+      owner = words[master] == "-" ? own_id : words[master];
+    } else {
+      node.address = address_in(words[address], asked);
+      node.announced_name = announced_name_in(words[address]);
+    }
     for (std::size_t i = first_slot; i < words.size(); ++i) {
       is_migrating = is_migrating || words[i].find("->-") != std::string::npos;
       add_slots(words[i], node.slots);
@@ -81,6 +87,13 @@ source_cluster::source_cluster(const std::string& nodes, const endpoint& asked, 
     if (node.slots.any())
       masters.push_back(node);
   }
+}
+
+std::string source_cluster::topology() const {
+  std::string text;
+  for (const auto& each : masters)
+    text += each.id + ' ' + std::to_string(std::hash<std::bitset<slot_count>>{}(each.slots)) + '\n';
+  return text;
 }
 
 } // namespace troupe::importing

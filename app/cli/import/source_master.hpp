@@ -15,6 +15,9 @@ namespace troupe::importing {
 struct source_master {
   endpoint address;
   std::bitset<slot_count> slots = std::bitset<slot_count>{}.set();
+  std::string id = {};             ///< Its id in a Redis Cluster.
+  std::string announced_name = {}; ///< Its `cluster-announce-hostname`.
+  bool is_valkey = false;
 
   /// Returns a name that follows from the slots, and so outlasts a failover. It is empty for all slots.
   [[nodiscard]] std::string name() const;
@@ -25,9 +28,13 @@ struct source_master {
 
 /// What a node's CLUSTER NODES shows.
 struct source_cluster {
-  /// `asked` is that node's address. With `prefers_names`, announced host names count, as certificates need them.
-  source_cluster(const std::string& nodes, const endpoint& asked, bool prefers_names);
+  /// `asked` is that node's address.
+  source_cluster(const std::string& nodes, const endpoint& asked);
 
+  /// Returns a text that is equal at all nodes which agree on each slot's master.
+  [[nodiscard]] std::string topology() const;
+
+  std::string own_id;
   std::vector<source_master> masters; ///< Those that have slots.
   std::bitset<slot_count> own_slots;  ///< Of the node, or of its master.
   bool is_migrating = false;          ///< The node is giving a slot away.

@@ -22,6 +22,11 @@ bool is_without_data(std::string_view name) {
   return name == "ping" || name == "replconf" || name == "publish" || name == "spublish" || name == "script";
 }
 
+/// Redis from 8.4 on and Valkey from 9 on send these to their replicas while whole slots move.
+bool is_slot_migration(std::string_view name, const backup::words& command) {
+  return name == "trimslots" || (name == "cluster" && command.size() > 1 && is_word(command[1], "syncslots"));
+}
+
 struct command_size {
   explicit command_size(const backup::words& command) : words{command.size()} {
     for (const auto& each : command) {
@@ -109,7 +114,7 @@ void stream_decoder::close() {
 }
 
 void stream_decoder::add(backup::words command) {
-  adapt_to_troupe(command, limits_);
+  adapt_to_troupe(command, limits_, master_);
   const auto name = lower_case(command[0]);
   if (name == "multi" || name == "exec")
     is_in_transaction_ = name == "multi";
@@ -117,8 +122,20 @@ void stream_decoder::add(backup::words command) {
     database_ = static_cast<unsigned>(strict_integer(command[1]).value_or(kv::databases::count));
   else if (name == "function" && command.size() > 1)
     open_.add_function(std::move(command), read_.offset);
+  else if (is_slot_migration(name, command))
+    refusal_ = "the source " + to_string(master_.address)
+        + " is migrating slots, so a copy could lack keys; import while no slot moves";
+  else if (name == "cluster" && command.size() > 2 && is_word(command[1], "flushslot"))
+    add_flush_of_slot(command[2]);
+  else if (limits_.is_sharded && (name == "del" || name == "unlink"))
+    add_deletions(name, std::move(command));
   else if (!is_without_data(name))
     add_write(name, std::move(command));
+}
+
+void stream_decoder::add_deletions(const std::string& name, backup::words command) {
+  for (std::size_t i = 1; i < command.size() && refusal_.empty(); ++i)
+    add_write(name, {command[0], std::move(command[i])});
 }
 
 void stream_decoder::add_write(const std::string& name, backup::words command) {
@@ -140,7 +157,7 @@ void stream_decoder::add_write(const std::string& name, backup::words command) {
   else if (name != "restore" && row->level_for(views) >= commands::newer_commands_level && !limits_.has_level_3)
     refusal_ = what + ", which needs feature level 3; first run troupe upgrade finish";
   else if (name.starts_with("flush") && !master_.slots.all())
-    add_flush_of_slots(name == "flushall");
+    add_flush_of_slots(master_.range_words(), name == "flushall");
   else if (name == "restore" && !(size.fits(limits_) && backup::is_restorable(command[3])))
     add_restore_in_parts(command, what);
   else if (const auto excess = size.excess(limits_); !excess.empty())
@@ -164,8 +181,17 @@ std::string_view stream_decoder::find_slot(const commands::command& row, command
   return {};
 }
 
-void stream_decoder::add_flush_of_slots(bool is_for_all_databases) {
-  auto command = master_.range_words();
+void stream_decoder::add_flush_of_slot(const std::string& number) {
+  const auto slot = static_cast<std::size_t>(strict_integer(number).value_or(slot_count));
+  if (!limits_.has_level_3)
+    refusal_ =
+        "the source has executed CLUSTER FLUSHSLOT, which needs feature level 3; first run troupe upgrade finish";
+  else if (slot < slot_count && master_.slots[slot])
+    add_flush_of_slots({number, number}, true);
+}
+
+void stream_decoder::add_flush_of_slots(backup::words ranges, bool is_for_all_databases) {
+  auto command = std::move(ranges);
   command.insert(command.begin(), {"TROUPE", "FLUSH-SLOTS"});
   if (open_.work > 0)
     close();

@@ -48,7 +48,11 @@ private:
   [[nodiscard]] imported_command in_place(backup::words command) const {
     return {database_, std::move(command), slot_, read_.offset};
   }
-  void add_flush_of_slots(bool is_for_all_databases);
+  /// Adds a DEL or UNLINK for each key. A run that resumes among them repeats the first ones.
+  void add_deletions(const std::string& name, backup::words command);
+  void add_flush_of_slots(backup::words ranges, bool is_for_all_databases);
+  /// Adds Valkey's CLUSTER FLUSHSLOT, which leaves the keys of other masters alone.
+  void add_flush_of_slot(const std::string& number);
   void add_whole(const std::string& name, backup::words command);
   /// Adds commands that leave the position before the present command. So a run that resumes repeats them.
   void add_repeatable(std::vector<backup::words> parts);

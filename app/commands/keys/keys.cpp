@@ -1,6 +1,7 @@
 // Keys of any type: their names, their time to live, and databases as a whole.
 #include "app/commands/call.hpp"
 #include "app/commands/expiry.hpp"
+#include "app/commands/rdb/import.hpp"
 #include "app/commands/scan.hpp"
 #include "app/commands/subcommands.hpp"
 #include "app/commands/table.hpp"
@@ -168,11 +169,11 @@ unsigned database_at(const call& c, std::size_t i, std::string_view error = not_
 }
 
 void copy(call& c) {
-  bool replaces = false;
+  std::size_t replaces = 0;
   auto target = c.number;
   for (std::size_t i = 3; i < c.size(); ++i) {
     if (c.is(i, "replace"))
-      replaces = true;
+      ++replaces;
     else if (c.is(i, "db") && i + 1 < c.size())
       target = database_at(c, ++i);
     else
@@ -182,10 +183,11 @@ void copy(call& c) {
     call::refuse("ERR source and destination objects are the same");
   auto& to = c.all.at(target);
   const auto* found = c.db.find(c[1]);
-  if (found == nullptr || (!replaces && to.find(c[2]) != nullptr))
+  if (found == nullptr || (replaces == 0 && to.find(c[2]) != nullptr))
     return c.reply.integer(0);
-  // Valkey leaves such fields out, by its own clock, and does not replicate that.
-  if (c.all.shared().notes.is_importing() && found->what() == kv::kind::hash
+  // Valkey leaves due fields out, by its own clock, and does not replicate that.
+  const bool is_whole = replaces == replaces_of_whole_copy && c.all.context().level >= 4;
+  if (c.all.shared().notes.is_importing() && !is_whole && found->what() == kv::kind::hash
       && found->as<kv::hash_value>().count_due(c.now() + 1) > 0)
     call::refuse("ERR the hash has fields that are due, and the source may have left them out of its copy");
   c.require_memory(found->live_bytes(), to.find(c[2]));
