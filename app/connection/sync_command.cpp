@@ -5,11 +5,20 @@
 #include "app/node/missing_commands.hpp"
 #include "app/store/open_backups.hpp"
 
+#include <array>
+
 namespace troupe::resp {
 
 namespace {
 
 using commands::backup_step;
+
+/// The users' password hashes go only to those who could fetch them anyway.
+bool may_read_users(const connection_state& connection) {
+  constexpr std::array<std::string_view, 3> backup{"troupe", "backup", "begin"};
+  const auto& may = connection.client.as.may;
+  return may && !may->check(*connection.node.table.find(backup), backup);
+}
 
 /// Reads a backup of each store in turn, and sends them as one file. A failure on the way ends the connection.
 class pending_sync final : public pending_command {
@@ -25,8 +34,9 @@ public:
   void request(backup_step next, connection_state& connection) {
     step_ = next;
     piece_ = next == backup_step::read ? piece_ + 1 : 0;
+    const auto number = next == backup_step::begin && !may_read_users(connection) ? 1 : piece_;
     connection.requests.submit_part(sequence_, store_, operation::query,
-                                    commands::backup_query(next, name_, piece_, connection.node.unix_time()));
+                                    commands::backup_query(next, name_, number, connection.node.unix_time()));
   }
 
   output step(const event& what, connection_state& connection) override {

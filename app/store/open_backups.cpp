@@ -52,7 +52,7 @@ bool open_backups::answer(std::string_view query, kv::databases& all, const user
   const auto number = kv::ordered_at(words.substr(8));
   const auto now = static_cast<std::int64_t>(kv::ordered_at(words.substr(16)));
   switch (step) {
-  case backup_step::begin: begin(name, all, users, now, out); return true;
+  case backup_step::begin: begin(name, all, number == 0 ? users : *users::user_table::initial(), now, out); return true;
   case backup_step::read: read(name, number, now, out); return true;
   case backup_step::end:
     open_.erase(name);

@@ -55,7 +55,7 @@ private:
 enum class backup_step : char { begin = 'b', read = 'r', end = 'e' };
 
 /// Returns a backup query for the state machine. The node that begins a backup draws its `name`. `number` counts pieces
-/// from 1. `now` is in milliseconds since 1970, by the asking node's clock.
+/// from 1; at `begin`, 1 leaves the users out. `now` is in milliseconds since 1970, by the asking node's clock.
 [[nodiscard]] std::string backup_query(backup_step step, std::uint64_t name, std::uint64_t number, std::int64_t now);
 
 /// Convert a backup's name to the 16 hex digits that clients see, and back. `backup_named` returns 0 for invalid text.

@@ -30,6 +30,16 @@ class RedisCli(Case):
             self.assertEqual(other("HPEXPIRETIME", "h", "FIELDS", 2, "stays", "goes"), [-1, 1 << 42])
             self.assertEqual(other("DBSIZE"), 401)
 
+    def test_only_a_user_who_may_take_backups_gets_the_users(self):
+        [node] = self.cluster(1, level=3)
+        node("SET", "key", "the-value")
+        for right, gets_users in ("+ping", False), ("+troupe|backup", True):
+            node("ACL", "SETUSER", "copier", "on", ">secret", "+sync", "+replconf", right)
+            login = ["--user", "copier", "--pass", "secret"]
+            Process(self, ["redis-cli", "-p", node.port, *login, "--rdb", "got.rdb"]).require_end(0, "success")
+            file = (self.folder / "got.rdb").read_bytes()
+            self.assertEqual((b"the-value" in file, b"copier" in file), (True, gets_users))
+
     def test_interrupted_transfers_block_no_backup(self):
         [node] = self.cluster(1)
         node.ask_all(0, [("SET", number, "v" * 100_000) for number in range(200)])
