@@ -129,15 +129,17 @@ void cluster_replicas(node_call& c) {
     c.reply.bulk(node_line(c, id, node));
 }
 
-// The state stays `ok` while a group is down, so that clients still connect.
+// The state stays `ok` during an election, and while any group serves, so that clients still connect.
 void cluster_info(node_call& c) {
   const auto& nodes = c.node.slots.nodes();
   const auto masters =
       std::ranges::count_if(nodes, [&](const auto& each) { return !ranges_of(c, each.first).empty(); });
-  c.reply.verbatim(fmt::format("cluster_state:ok\r\ncluster_slots_assigned:{0}\r\ncluster_slots_ok:{0}\r\n"
-                               "cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:{1}\r\n"
-                               "cluster_size:{2}\r\ncluster_current_epoch:{3}\r\ncluster_my_epoch:{4}\r\n",
-                               slot_count, nodes.size(), masters, c.node.slots.epoch(),
+  const auto down = c.node.slots.down_slots();
+  c.reply.verbatim(fmt::format("cluster_state:{}\r\ncluster_slots_assigned:{}\r\ncluster_slots_ok:{}\r\n"
+                               "cluster_slots_pfail:0\r\ncluster_slots_fail:{}\r\ncluster_known_nodes:{}\r\n"
+                               "cluster_size:{}\r\ncluster_current_epoch:{}\r\ncluster_my_epoch:{}\r\n",
+                               c.node.slots.is_down_since(c.node.now - c.node.client_deadline) ? "fail" : "ok",
+                               slot_count, slot_count - down, down, nodes.size(), masters, c.node.slots.epoch(),
                                node_epoch(c, peer_id{c.node.home.node})));
 }
 

@@ -253,6 +253,7 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
   options.limits = settings.client_limits;
   options.together.output_bytes = settings.max_output_all;
   options.gather = settings.gather;
+  options.client_deadline = settings.peer.client_deadline;
   options.has_memory_backstop = settings.has_memory_backstop;
   options.batch_wait = settings.batch_wait;
   options.io_threads = settings.io_threads;

@@ -28,6 +28,7 @@
 #include "troupe/types.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -136,6 +137,7 @@ struct node_state {
   membership members;       ///< As committed.
   resp::sentinel sentinel;
   slot_map slots;
+  duration client_deadline = std::chrono::seconds{5};
   bool may_have_remote_members = false;
   std::vector<peer_id> listed_peers;   ///< The ids in its `--peers`; none if it has a ticket.
   std::unique_ptr<shard_state> shards; ///< Null unless the node is sharded.

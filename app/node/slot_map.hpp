@@ -6,6 +6,7 @@
 #include "actors/shards/shard_view.hpp"
 #include "app/protocol/slots.hpp"
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <vector>
@@ -32,7 +33,15 @@ public:
   void update(peer_id self, const sharding::shard_view& view, node_list nodes);
   /// For an unsharded cluster. `leader` is `nobody` if none is known.
   void update(peer_id self, peer_id leader, term_number term, node_list nodes);
+  /// So many shards have no leader now.
+  void note_down(std::size_t shards, instant now) {
+    down_shards_ = shards;
+    all_down_since_ = shards < shard_count ? instant::max() : std::min(all_down_since_, now);
+  }
 
+  [[nodiscard]] std::size_t down_slots() const { return down_shards_ * slots_per_shard; }
+  /// Returns whether no slot has had a leader from `then` on.
+  [[nodiscard]] bool is_down_since(instant then) const { return all_down_since_ <= then; }
   [[nodiscard]] peer_id master_of(shard_id shard) const { return masters_[shard]; }
   /// Returns the address of another node that leads the shard; null if this node is to forward.
   [[nodiscard]] const endpoint* redirect_of(shard_id shard) const {
@@ -57,6 +66,8 @@ private:
   std::array<bool, shard_count> is_redirected_{};
   node_list nodes_;
   std::uint64_t epoch_ = 0;
+  std::size_t down_shards_ = 0;
+  instant all_down_since_ = instant::max();
 };
 
 } // namespace troupe::resp

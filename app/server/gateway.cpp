@@ -64,6 +64,7 @@ gateway::gateway(caf::actor_config& config, peer_actor peer, gateway_options opt
   }
   node.access.start(!options_.insecure);
   node.home = options_.home;
+  node.client_deadline = options_.client_deadline;
   node.level = 0;
   node.may_have_remote_members = options_.insecure || options_.tls_of_nodes == tls_mode::require;
   node.listed_peers = options_.listed_peers;

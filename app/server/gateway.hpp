@@ -66,6 +66,7 @@ struct gateway_options {
   std::string run_id;
   /// A client whose host has not answered for this long is gone, and so is one that leaves answers unread that long.
   duration vanished_after = std::chrono::seconds{120};
+  duration client_deadline = peer_options{}.client_deadline; ///< The peer's.
   /// What clients that wait are called by in the log: this node, and a number drawn at its start.
   commands::node_start home;
   sharding::shard_handle shards; ///< Null unless the node is sharded.

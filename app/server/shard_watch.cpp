@@ -1,5 +1,6 @@
 #include "app/server/shard_watch.hpp"
 
+#include "app/health/group_health.hpp"
 #include "app/store/memory_entry.hpp"
 #include "messages/numbers.hpp"
 
@@ -46,8 +47,11 @@ void shard_watch::receive(const sharding::shard_news& news) {
 void shard_watch::update_slots() {
   const peer_id self{node_.home.node};
   auto nodes = node_.sentinel.cluster_nodes(node_.members);
-  if (!node_.shards)
+  if (!node_.shards) {
+    node_.slots.note_down(root_.leader == nobody ? shard_count : 0, node_.now);
     return node_.slots.update(self, root_.leader, root_.term, std::move(nodes));
+  }
+  node_.slots.note_down(node_.shards->view ? down_shards(*node_.shards->view) : shard_count, node_.now);
   sharding::shard_view none;
   none.groups.resize(shard_count);
   node_.slots.update(self, node_.shards->view ? *node_.shards->view : none, std::move(nodes));

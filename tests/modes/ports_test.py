@@ -60,6 +60,21 @@ class SentinelPort(Case):
 
 
 class ClusterPort(Case):
+    def test_its_state_is_fail_without_a_quorum(self):
+        for flags in [], ["--sharded"]:
+            nodes = self.cluster(3, "--client-deadline", "2s", *flags, level=3, more_ports=[CLUSTER])
+            ask = connect(nodes[0], CLUSTER)
+
+            def shows(*figures):
+                return re.findall(r"(?:state|slots_ok|slots_fail):(\w+)", ask("CLUSTER", "INFO")) == list(figures)
+
+            wait_for(lambda: shows("ok", "16384", "0"), "service")
+            nodes[1].kill()
+            nodes[2].kill()
+            wait_for(lambda: shows("fail", "0", "16384"), "the failure")
+            nodes[1].start()
+            wait_for(lambda: shows("ok", "16384", "0"), "new service")
+
     def test_the_leader_has_all_slots_and_a_dead_one_stays_listed(self):
         leader, node, other = leader_first(self.cluster(3, level=3, more_ports=[CLUSTER]))
         master, replica = connect(leader, CLUSTER), connect(node, CLUSTER)
