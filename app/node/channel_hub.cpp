@@ -56,7 +56,8 @@ void channel_hub::leave(std::uint64_t client, subscriptions& its) {
   }
 }
 
-void channel_hub::receive(std::shared_ptr<const kv::message_feed> feed, std::size_t most_waiting_bytes) {
+void channel_hub::receive(std::shared_ptr<const kv::message_feed> feed, std::size_t most_waiting_bytes,
+                          bool is_of_other_masters) {
   if (waiting_bytes_ > most_waiting_bytes) {
     end_all(too_many_messages);
     feeds_.clear();
@@ -65,7 +66,7 @@ void channel_hub::receive(std::shared_ptr<const kv::message_feed> feed, std::siz
   if (members_.empty() && log_.is_idle())
     return;
   waiting_bytes_ += feed->bytes;
-  feeds_.push_back(std::move(feed));
+  feeds_.push_back({std::move(feed), is_of_other_masters});
   has_work_ = true;
 }
 
@@ -172,7 +173,7 @@ std::size_t channel_hub::apply_change(clients& to) {
 }
 
 std::size_t channel_hub::read_feed(clients& to) {
-  const auto& item = feeds_.front()->items[next_item_];
+  const auto& item = feeds_.front().feed->items[next_item_];
   if (const auto* message = std::get_if<kv::message_feed::message>(&item))
     return deliver(to, *message);
   if (const auto* marker = std::get_if<kv::message_feed::marker>(&item))
@@ -203,7 +204,8 @@ std::size_t channel_hub::deliver(clients& to, const kv::message_feed::message& m
   }
   auto& state = *fan_out_;
   if (state.next_client != state.end_of_clients) {
-    to.deliver(*state.next_client++, state.head, message.body);
+    if (const auto client = *state.next_client++; !feeds_.front().is_of_other_masters || !to.is_at_cluster_port(client))
+      to.deliver(client, state.head, message.body);
     return time_slice::least_work + state.head.size() + std::min(message.body.size(), time_slice::quantum / 8);
   }
   if (state.next_pattern == patterns_.end()) {
@@ -220,9 +222,9 @@ std::size_t channel_hub::deliver(clients& to, const kv::message_feed::message& m
 }
 
 void channel_hub::pass_item() {
-  if (++next_item_ < feeds_.front()->items.size())
+  if (++next_item_ < feeds_.front().feed->items.size())
     return;
-  waiting_bytes_ -= feeds_.front()->bytes;
+  waiting_bytes_ -= feeds_.front().feed->bytes;
   feeds_.pop_front();
   next_item_ = 0;
 }

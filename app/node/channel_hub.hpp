@@ -31,6 +31,7 @@ public:
     virtual ~clients() = default;
     /// The message is `head` and `body`, behind its type byte.
     virtual void deliver(std::uint64_t client, std::string_view head, const shared_bytes& body) = 0;
+    [[nodiscard]] virtual bool is_at_cluster_port(std::uint64_t /*client*/) { return false; }
     /// The client's oldest changes have taken effect. Returns whether it is there, and `subscriptions::is_in_use`.
     [[nodiscard]] virtual bool confirm(std::uint64_t client) = 0;
     /// The client has lost all its subscriptions and waiting changes. `error` begins with a code word.
@@ -43,7 +44,9 @@ public:
   /// Removes all subscriptions of a client whose connection has ended.
   void leave(std::uint64_t client, subscriptions& its);
   /// Queues messages. Ends all subscribers instead, if over `most_waiting_bytes` are queued already.
-  void receive(std::shared_ptr<const kv::message_feed> feed, std::size_t most_waiting_bytes);
+  /// Clients of Redis Cluster subscribe at every master, so they skip keyspace events that are of other masters.
+  void receive(std::shared_ptr<const kv::message_feed> feed, std::size_t most_waiting_bytes,
+               bool is_of_other_masters = false);
   /// Ends all subscribers. `error` must outlive the hub.
   void end_all(std::string_view error);
 
@@ -69,6 +72,11 @@ private:
     std::unique_ptr<commands::glob> pattern; ///< Null for a channel.
   };
   using index = std::map<std::string, receivers, std::less<>>; ///< By name.
+
+  struct waiting_feed {
+    std::shared_ptr<const kv::message_feed> feed;
+    bool is_of_other_masters;
+  };
 
   /// How far the delivery of the first message has come. The indexes do not change meanwhile.
   struct fan_out {
@@ -99,7 +107,7 @@ private:
   std::size_t reserved_bytes_ = 0;
   std::set<std::uint64_t> members_; ///< The clients that have subscriptions or waiting changes.
 
-  std::deque<std::shared_ptr<const kv::message_feed>> feeds_;
+  std::deque<waiting_feed> feeds_;
   std::size_t next_item_ = 0; ///< In the first of them.
   std::size_t waiting_bytes_ = 0;
   std::optional<fan_out> fan_out_;

@@ -99,8 +99,12 @@ void report_watch::receive(const commands::report_record& record) {
   switch (record.kind) {
   case record_kind::keys: return commands::decode_changes(record.content, next_.changes);
   case record_kind::events:
-    for (kv::command_reader parts{record.content}; const auto channel = parts.next();)
-      next_.events.publish(channel_kind::plain, *channel, parts.next().value_or(""));
+    for (kv::command_reader parts{record.content}; const auto channel = parts.next();) {
+      const auto payload = parts.next().value_or("");
+      const auto key = channel->starts_with("__keyspace@") ? channel->substr(channel->find(':') + 1) : payload;
+      const bool is_own = node_.level < 4 || node_.slots.master_of(shard_of(slot_of(key))).value() == node_.home.node;
+      (is_own ? next_.events : next_.events_of_others).publish(channel_kind::plain, *channel, payload);
+    }
     return;
   case record_kind::lost_events: next_.has_lost_events = true; return;
   case record_kind::fence:

@@ -20,6 +20,7 @@ public:
     commands::key_changes changes;
     bool has_lost_events = false;
     kv::message_feed events;
+    kv::message_feed events_of_others;   ///< Of the keys that have another master at the cluster port.
     std::vector<std::uint64_t> released; ///< The clients whose `await` has ended.
   };
 

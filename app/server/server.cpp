@@ -521,6 +521,9 @@ void server::deliver_reports() {
         clients_.close(*one, "it may have missed keyspace events, since a shard has changed its leader or place");
   if (!next.events.items.empty())
     handle(root_store, commands::messages_published{std::make_shared<const kv::message_feed>(std::move(next.events))});
+  if (!next.events_of_others.items.empty())
+    node_.channels.receive(std::make_shared<const kv::message_feed>(std::move(next.events_of_others)),
+                           limits_.each.output_bytes, /*is_of_other_masters=*/true);
   for (const auto id : next.released)
     notify(id, pending_command::reports_arrived{});
 }

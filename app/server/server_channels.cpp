@@ -21,6 +21,11 @@ public:
       all_.recount(*one);
   }
 
+  bool is_at_cluster_port(std::uint64_t client) override {
+    const auto* one = all_.find(client);
+    return one != nullptr && one->core.client().who.origin.is_cluster_client;
+  }
+
   bool confirm(std::uint64_t client) override {
     auto* one = all_.touch(client);
     if (one != nullptr)

@@ -60,6 +60,31 @@ class SentinelPort(Case):
 
 
 class ClusterPort(Case):
+    def test_the_masters_of_shards_together_send_each_event_once(self):
+        nodes = self.cluster(3, "--sharded", level=4, more_ports=[CLUSTER])
+        nodes[0]("CONFIG", "SET", "notify-keyspace-events", "KE$")
+        keys = [f"key:{number}" for number in range(40)]
+        events = sorted([["__keyevent@0__:set", key] for key in keys]
+                        + [["__keyspace@0__:" + key, "set"] for key in keys])
+
+        def subscribe(port):
+            line = redis.Connection("127.0.0.1", port, socket_timeout=PATIENCE, decode_responses=True)
+            line.send_command("PSUBSCRIBE", "__key*")
+            line.read_response()
+            return line
+
+        def play_round():
+            plain = [subscribe(each.port) for each in nodes]
+            masters = [subscribe(each.ports[CLUSTER]) for each in nodes]
+            nodes[1].ask_all(0, [("SET", key, 1) for key in keys])
+            if any(sorted(line.read_response()[2:] for _ in events) != events for line in plain):
+                return None  # Some are of an earlier round.
+            nodes[1]("PUBLISH", "__keys-end", "end")
+            return [each for line in masters for each in iter(lambda: line.read_response()[2:], ["__keys-end", "end"])]
+
+        self.troupe("status", "--at", nodes[0].address, "--wait", "--timeout", "150s").require_end(0)
+        self.assertEqual(sorted(wait_for(play_round, "a round without a gap")), events)
+
     def test_its_state_is_fail_without_a_quorum(self):
         for flags in [], ["--sharded"]:
             nodes = self.cluster(3, "--client-deadline", "2s", *flags, level=3, more_ports=[CLUSTER])
