@@ -13,6 +13,7 @@ namespace troupe::scripts {
 
 namespace {
 
+constexpr duration library_time = std::chrono::milliseconds{500};
 constexpr std::string_view not_from_script = "ERR This Redis command is not allowed from script";
 
 std::string_view denial_words(std::string_view reason) {
@@ -223,15 +224,27 @@ void script_commands::rest() const {
     request_.limits.watch->rest();
 }
 
+duration script_commands::used_time(instant now) const {
+  const auto& times = *request_.times;
+  return options_.processor_time ? options_.processor_time() - times.processor_before : now - times.began;
+}
+
+void script_commands::begin_library() {
+  if (!outer_.is(0, "function") || !outer_.is(1, "load")) // What was once loaded must load at every leader.
+    return;
+  request_.times->next_look = options_.clock();
+  most_time_ = std::min(request_.limits.time, used_time(request_.times->next_look) + library_time);
+}
+
 // Reading the processor time takes a system call. It runs no faster than the clock, so it is seldom needed.
 bool script_commands::is_time_over() {
   auto& times = *request_.times;
   const auto now = options_.clock();
   if (now < times.next_look)
     return false;
-  const auto used = options_.processor_time ? options_.processor_time() - times.processor_before : now - times.began;
-  times.next_look = now + (request_.limits.time - used);
-  return used >= request_.limits.time;
+  const auto used = used_time(now);
+  times.next_look = now + (most_time_ - used);
+  return used >= most_time_;
 }
 
 bool script_commands::take_memory(std::size_t bytes) {
@@ -251,6 +264,8 @@ std::string script_commands::why_to_stop() {
     return request_.too_large();
   if (!is_time_over())
     return {};
+  if (most_time_ < request_.limits.time)
+    return "ERR FUNCTION LOAD timeout: the library ran for more than 500 ms; nothing was done";
   return std::string{outer_.is(0, "function") ? "ERR FUNCTION LOAD timeout: the library" : "ERR the script"}
   + " ran for more than " + std::to_string(request_.limits.time / std::chrono::milliseconds{1})
       + " ms (--script-timeout); nothing was done";

@@ -21,6 +21,9 @@ public:
   /// Applies the flags of the script, which has none without a shebang. Throws `refused` if it may not begin.
   void begin(std::optional<kv::script_flags> flags, bool is_read_only_command, command_words keys);
 
+  /// Gives a library of FUNCTION LOAD half a second of processor time, as Redis does.
+  void begin_library() override;
+
   void call(command_words arguments, bool resp3, std::string& reply) override;
   [[nodiscard]] std::optional<bool> may_run(command_words arguments) override;
   void log(int level, std::string_view text) override;
@@ -37,6 +40,7 @@ private:
   [[nodiscard]] std::string why_refused(const commands::command& row, command_words arguments);
   [[nodiscard]] std::string why_too_large(const commands::command* row, command_words arguments) const;
   [[nodiscard]] std::string_view why_not_in_shard(const commands::command& row, command_words arguments) const;
+  [[nodiscard]] duration used_time(instant now) const;
   [[nodiscard]] bool is_time_over();
   void execute_in_store(const commands::command& row, command_words arguments, bool resp3, std::string& reply);
   void answer_without_store(const commands::command& row, command_words arguments, commands::reply_writer reply);
@@ -47,7 +51,8 @@ private:
   commands::call& outer_;
   commands::script_request& request_;
   std::uint8_t database_ = static_cast<std::uint8_t>(outer_.number);
-  command_words declared_; ///< The script's KEYS.
+  command_words declared_;                    ///< The script's KEYS.
+  duration most_time_ = request_.limits.time; ///< Since the request began.
   bool only_reads_ = false;
   bool ignores_full_memory_ = false;
   std::string size_error_; ///< Of a command that was too large. It ends the script.

@@ -354,6 +354,15 @@ TEST_CASE("A session stores no refusal of a script that has changed nothing, wha
   }
 }
 
+TEST_CASE("FUNCTION LOAD of an endless loop ends after half a second of processor time") {
+  replicas both;
+  both.limits.time = std::chrono::seconds{30};
+  both.step = std::chrono::milliseconds{1};
+  both.busy_threads = 2;
+  CHECK(both.ask({"FUNCTION", "LOAD", "#!lua name=l\nwhile true do end"}).starts_with("-ERR FUNCTION LOAD timeout"));
+  CHECK(both.now.time_since_epoch() / std::chrono::milliseconds{100} == 10);
+}
+
 TEST_CASE("A script that exceeds a limit gets its error and has no effect") {
   const std::vector<std::pair<std::string, std::string>> cases{
       {"while true do end", "--script-timeout"},

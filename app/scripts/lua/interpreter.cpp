@@ -200,6 +200,7 @@ std::string load_library(lua_State* lua, const lua_code& library, std::vector<re
   context.registered = &functions;
   context.registered_bytes = 0;
   use_globals(lua, context.library_globals);
+  context.host->begin_library();
   lua_failure failure;
   const bool has_run = call_noting(lua, 0, failure);
   use_globals(lua, context.globals);
