@@ -3,6 +3,7 @@
 #include "app/node/client_reports.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/store/change_reports.hpp"
+#include "app/store/execute.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -37,7 +38,7 @@ constexpr std::string_view client_help_lines[] = {
     "LIST [TYPE (NORMAL|MASTER|REPLICA|PUBSUB)] [ID <client-id> [<client-id> ...]]",
     "    Return information about client connections of this node.",
     "NO-EVICT (ON|OFF)",
-    "    Kept and shown; clients are not evicted.",
+    "    Only kept and shown: any client that holds too much is closed.",
     "NO-TOUCH (ON|OFF)",
     "    While it is on, reads other than TOUCH are no use of their keys.",
     "PAUSE <timeout> [WRITE|ALL]",
@@ -119,6 +120,8 @@ void no_evict(node_call& c) {
   if (!c.is(2, "on") && !c.is(2, "off"))
     return c.reply.error(syntax_error);
   c.client.no_evict = c.is(2, "on");
+  if (c.client.no_evict)
+    c.actions.emplace_back(client_action::log_ignored{"CLIENT NO-EVICT"});
   c.reply.ok();
 }
 
@@ -126,6 +129,8 @@ void no_touch(node_call& c) {
   if (!c.is(2, "on") && !c.is(2, "off"))
     return c.reply.error(syntax_error);
   c.client.no_touch = c.is(2, "on");
+  if (c.client.no_touch && std::max(c.node.level, c.node.promised) < commands::no_touch_level)
+    c.actions.emplace_back(client_action::log_ignored{"CLIENT NO-TOUCH below feature level 4"});
   c.reply.ok();
 }
 

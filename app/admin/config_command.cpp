@@ -54,9 +54,18 @@ void replicate_settings(node_call& c) {
       {kv::cluster_settings::block_entries_name, 2},
       {kv::cluster_settings::policy_name, kv::eviction_level}};
   for (const auto& [name, level] : replicated)
-    for (std::size_t i = 2; c.node.level >= level && i < c.size(); i += 2)
-      if (c.is(i, name))
+    for (std::size_t i = 2; i < c.size(); i += 2)
+      if (c.is(i, name) && c.node.level >= level)
         c.client.subscribed.set_for_cluster(name, whole_value(c, name, c[i + 1]));
+      else if (c.is(i, name))
+        c.actions.emplace_back(client_action::log_ignored{"CONFIG SET " + std::string{name} + " below feature level "
+                                                          + std::to_string(level)});
+}
+
+void log_ignored_settings(node_call& c) {
+  for (const auto& each : all_parameters())
+    if (each.use == treatment::ignored && c.node.settings.value_of(each.name) != each.fallback)
+      c.actions.emplace_back(client_action::log_ignored{"CONFIG SET " + std::string{each.name}});
 }
 
 bool turns_eviction_on(const node_call& c) {
@@ -90,6 +99,7 @@ void config_set(node_call& c) {
   if (c.node.requirepass() != password && c.node.members.members.size() > 1)
     c.actions.emplace_back(client_action::log_own_password{});
   replicate_settings(c);
+  log_ignored_settings(c);
   c.actions.emplace_back(client_action::apply_settings{});
   c.reply.ok();
 }

@@ -34,6 +34,13 @@ void client_log::own_password() {
                        "restarts\" remedy=\"for all nodes, run ACL SETUSER default resetpass >PASSWORD\""});
 }
 
+void client_log::ignored(const std::string& option) {
+  if (ignored_.insert(option).second)
+    out_.add(action::log{action::log::warn,
+                         "event=option_ignored option=" + in_log_quotes(option)
+                             + " why=\"it is accepted, but has no effect\""});
+}
+
 void client_log::failed_guard() {
   if (const auto times = throttle_.times("guard", node_.now); times > 0)
     out_.add(action::log{action::log::warn,

@@ -7,6 +7,8 @@
 #include "app/server/server_events.hpp"
 #include "app/store/replica_events.hpp"
 
+#include <set>
+#include <string>
 #include <string_view>
 
 namespace troupe::resp {
@@ -20,6 +22,8 @@ public:
   void audit(const client_identity& who, const client_action::audit& entry);
   void failed_login(const client_identity& who);
   void own_password();
+  /// Logs each option once. `option` must not be a client's own text.
+  void ignored(const std::string& option);
   void failed_guard();
   void script_limit(const commands::script_limit_hit& hit);
   void debug_message(std::string_view text);
@@ -33,6 +37,7 @@ private:
   log_throttle throttle_;
   log_throttle audit_throttle_; ///< Of refused administration.
   log_throttle script_throttle_;
+  std::set<std::string> ignored_;
 };
 
 } // namespace troupe::resp

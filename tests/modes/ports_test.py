@@ -30,6 +30,15 @@ def leader_first(nodes):
 
 
 class ClientPort(Case):
+    def test_an_option_without_effect_logs_one_warning(self):
+        [node] = self.cluster(1, level=3)
+        for factor in 5, 6:
+            node("CONFIG", "SET", "lfu-log-factor", factor, "hz", 50, "maxmemory-samples", 5, "slave-priority", 0)
+        node("CLIENT", "NO-EVICT", "ON")
+        node.wait_for_line('option="CLIENT')
+        self.assertEqual(re.findall('option_ignored option="(.*?)"', node.output()),
+                         ["CONFIG SET lfu-log-factor", "CONFIG SET replica-priority", "CLIENT NO-EVICT"])
+
     def test_it_has_the_server_commands_of_newer_releases(self):
         [node] = self.cluster(1, level=3)
         self.assertEqual(node.info("redis_version"), "7.2.4")
