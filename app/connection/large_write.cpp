@@ -28,8 +28,13 @@ bool are_writes_paused(const node_state& node) {
   return node.now < std::max(node.paused.all_until, node.paused.writes_until);
 }
 
-bool is_any_limit_too_low(const node_state& node) {
-  return std::ranges::any_of(node.memory, [](const auto& each) { return each.second.is_limit_too_low(); });
+/// Returns whether some node's shortage or limit keeps the leaders from evicting.
+bool is_eviction_off(const node_state& node) {
+  std::vector<memory_report> reports;
+  for (const auto& [id, each] : node.memory)
+    reports.push_back(each);
+  const auto planned = plan_limits({}, reports, {node.settings.now().policy});
+  return planned.limit != 0 && planned.policy == 0;
 }
 
 class large_write final : public pending_command {
@@ -51,7 +56,8 @@ public:
     if (!std::exchange(is_asking_, false))
       return receive_reply(answer->reply, connection);
     const bool is_free = answer->reply == commands::room_is_free;
-    if (has_client_left(connection) || (!is_free && answer->reply != commands::room_is_awaited))
+    if (has_client_left(connection)
+        || (!is_free && (answer->reply != commands::room_is_awaited || is_eviction_off(connection.node))))
       return give_up(connection);
     if (is_free && !are_writes_paused(connection.node))
       return {.entry = entry_};
@@ -76,7 +82,7 @@ private:
       return ask_for_room(connection);
     // A cache is full only while its eviction pauses. The write may have been under way when that began.
     const auto& node = connection.node;
-    const bool is_pause = reply.starts_with("-OOM") && node.now < gives_up_at_ && !is_any_limit_too_low(node);
+    const bool is_pause = reply.starts_with("-OOM") && node.now < gives_up_at_ && !is_eviction_off(node);
     return is_pause ? ask_later(node) : give_up(connection);
   }
 

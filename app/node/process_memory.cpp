@@ -88,6 +88,7 @@ std::int64_t mapped_stack_bytes() {
 
 /// Returns the free bytes that malloc keeps mapped in large blocks, as far as writes can rely on them.
 /// A value may fit into none but the largest. So the others count only beside `unmapped` bytes.
+/// Half is left out, since one burst can cut the blocks into useless pieces.
 std::int64_t reusable_bytes(std::int64_t unmapped) {
   constexpr std::int64_t large_bytes = std::int64_t{512} << 10;
   std::int64_t sum = 0;
@@ -105,7 +106,7 @@ std::int64_t reusable_bytes(std::int64_t unmapped) {
     sum += std::max(most, number(" total=\"") - small_blocks * large_bytes);
     largest = std::max(largest, most);
   }
-  return std::min(sum, largest + std::max<std::int64_t>(unmapped, 0));
+  return std::min(sum, largest + std::max<std::int64_t>(unmapped, 0)) / 2;
 }
 
 #ifdef __SANITIZE_ADDRESS__

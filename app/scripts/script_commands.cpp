@@ -167,7 +167,7 @@ void script_commands::execute_in_store(const commands::command& row, command_wor
   request_.is_refused = request_.is_refused || context.is_refused;
   request_.has_written = request_.has_written || (!context.is_refused && !row.is_pure_read());
   if (const auto effects = request_.effects.steps().size(); std::bit_width(effects) > std::bit_width(effects_before))
-    static_cast<void>(take_memory(2 * effects)); // Their buffer doubles.
+    static_cast<void>(take_memory(2 * effects, 0)); // Their buffer doubles.
   if (context.lacks_room || (context.account != nullptr && outer_.all.is_past_room()))
     size_error_ = row.is_pure_read() ? commands::script_lacks_memory : commands::script_lacks_room;
   pulse();
@@ -247,8 +247,8 @@ bool script_commands::is_time_over() {
   return used >= most_time_;
 }
 
-bool script_commands::take_memory(std::size_t bytes) {
-  const bool fits = request_.memory.take(bytes);
+bool script_commands::take_memory(std::size_t bytes, std::size_t state_bytes) {
+  const bool fits = request_.memory.take(bytes) && request_.memory.can_hold(state_bytes);
   if (!fits && size_error_.empty())
     size_error_ = commands::script_lacks_memory;
   return fits;

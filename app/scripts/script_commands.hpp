@@ -28,7 +28,7 @@ public:
   [[nodiscard]] std::optional<bool> may_run(command_words arguments) override;
   void log(int level, std::string_view text) override;
   [[nodiscard]] std::string why_to_stop() override;
-  [[nodiscard]] bool take_memory(std::size_t bytes) override;
+  [[nodiscard]] bool take_memory(std::size_t bytes, std::size_t state_bytes) override;
   /// See `evaluation_watch` for these two.
   void pulse() const;
   void rest() const;

@@ -4,6 +4,7 @@
 
 #include "messages/memory_shortage.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
@@ -37,8 +38,14 @@ public:
       stage_ =
           (*gauge_)(shortage::backups) > (*gauge_)(shortage::critical) / 3 ? shortage::backups : shortage::critical;
     const auto left = (*gauge_)(stage_);
+    most_left_bytes_ = std::max(most_left_bytes_, left);
     unmeasured_bytes_ = left > bytes ? (left - bytes) / 4 : 0;
     return left > bytes + least_left_bytes;
+  }
+
+  /// Returns whether Lua may hold `bytes`. Its garbage leaves holes, so half of the headroom stays untouched.
+  [[nodiscard]] bool can_hold(std::uint64_t bytes) const {
+    return stage_ == shortage::none || bytes <= most_left_bytes_ / 2;
   }
 
 private:
@@ -46,6 +53,7 @@ private:
 
   const memory_gauge* gauge_;
   shortage stage_ = shortage::none; ///< The one that ends the script.
+  std::uint64_t most_left_bytes_ = 0;
   std::uint64_t unmeasured_bytes_ = std::uint64_t{4} << 20;
 };
 

@@ -41,7 +41,7 @@ void lua_context::enforce_memory_limit() {
 }
 
 void lua_context::take_memory(std::size_t more_bytes) {
-  if (host != nullptr && !host->take_memory(more_bytes))
+  if (host != nullptr && !host->take_memory(more_bytes, bytes))
     check();
 }
 

@@ -35,7 +35,7 @@ void* allocate_for_lua(void* owner, void* block, std::size_t old_bytes, std::siz
     return nullptr;
   }
   if (bytes > old_bytes && total > context.granted_bytes && context.host != nullptr) {
-    if (!context.host->take_memory(bytes + grant_bytes)) { // `realloc` may need the old block and the new one.
+    if (!context.host->take_memory(bytes + grant_bytes, total)) { // `realloc` may need the old block and the new one.
       context.ask_host();
       return nullptr;
     }

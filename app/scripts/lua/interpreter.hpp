@@ -28,8 +28,8 @@ public:
   [[nodiscard]] virtual std::string why_to_stop() = 0;
   /// A library is compiled, and its top level is about to run.
   virtual void begin_library() {}
-  /// Returns whether Lua may allocate `bytes` more. If not, `why_to_stop` has the error.
-  [[nodiscard]] virtual bool take_memory(std::size_t /*bytes*/) { return true; }
+  /// Returns whether Lua may allocate `bytes` more, and so hold `state_bytes`. If not, `why_to_stop` has the error.
+  [[nodiscard]] virtual bool take_memory(std::size_t /*bytes*/, std::size_t /*state_bytes*/) { return true; }
 };
 
 /// A script, or a library of functions. Its first line is skipped if it is a shebang.

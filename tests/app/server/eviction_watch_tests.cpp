@@ -301,6 +301,13 @@ TEST_CASE("A waiting large write gets OOM at once when it can no longer fit") {
   }
 }
 
+TEST_CASE("A waiting large write gets OOM at once when a node is short of memory") {
+  waiting_upload one;
+  one.step(event::memory_reported{{{peer_id{2}, memory_report{.limit = 1'000'000, .most_room = -1}}}});
+  one.repeat_request();
+  CHECK(one.asks(one.writer, "").starts_with("-OOM"));
+}
+
 TEST_CASE("A waiting large write keeps its upload while eviction pauses") {
   waiting_upload one;
   const memory_limits roomy{.most_growth = 2'000'000, .capacity = 1'000'000, .limit = 2'000'000};
