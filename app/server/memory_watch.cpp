@@ -235,14 +235,15 @@ void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) 
   if (!node_.shards)
     return;
   node_.shards->is_memory_full = is_full_;
-  const auto in_whole_mib = [](std::int64_t bytes) { // So that an idle node reports no changes.
-    return static_cast<std::uint64_t>(std::max<std::int64_t>(bytes, 0)) >> 20 << 20;
+  // Sizes go in whole MiB, so that an idle node reports no changes. The simulator's tiny limits need finer steps.
+  const auto in_steps = [step = std::max<std::int64_t>(node_.least_memory_limit / 4, 1)](std::int64_t bytes) {
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(bytes, 0) / step * step);
   };
   sharding::room_changed next{is_full_};
   if (is_limited)
-    next.room = in_whole_mib(std::min(own.limit - own.used, node_.guard.headroom()));
+    next.room = in_steps(std::min(own.limit - own.used, node_.guard.headroom()));
   if (is_limited && evicts && !own.is_backstop)
-    next.evictable = in_whole_mib(evictable_bytes(own, node_.settings.now().policy));
+    next.evictable = in_steps(evictable_bytes(own, node_.settings.now().policy));
   next.reserved = shards_room_.reserved;
   if (std::exchange(shards_room_, next) != next)
     out_.add(next);
