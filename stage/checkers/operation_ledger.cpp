@@ -355,7 +355,7 @@ private:
 };
 
 /// A fork takes numbered commands too. The ledger ignores it, because its entries may never be committed.
-class numbered_fork final : public state_machine {
+class numbered_fork final : public state_machine, public account_user {
 public:
   numbered_fork(std::unique_ptr<state_machine> inner, const operation_ledger& ledger)
       : inner_{std::move(inner)}, ledger_{ledger} {}
@@ -383,6 +383,10 @@ public:
   void query(std::string_view, answer_list&) override { TROUPE_ASSERT(false, "a fork answers no query"); }
   std::unique_ptr<state_view> save() override { return inner_->save(); }
   void load(chunk_source& chunks) override { inner_->load(chunks); }
+  void use_account(memory_account& account) override {
+    if (auto* user = dynamic_cast<account_user*>(inner_.get()))
+      user->use_account(account);
+  }
 
 private:
   command without_number(command one) const {
@@ -395,7 +399,7 @@ private:
   const operation_ledger& ledger_;
 };
 
-class watched_machine final : public state_machine, public composite_machine {
+class watched_machine final : public state_machine, public composite_machine, public account_user {
 public:
   watched_machine(std::shared_ptr<state_machine> inner, operation_ledger& ledger, peer_id node, store_number store)
       : inner_{std::move(inner)}, ledger_{ledger}, node_{node}, position_{operation_ledger::start_of(store)} {}
@@ -418,11 +422,13 @@ public:
       const auto named = sender ? with_sender(*sender, inside.content) : std::string{};
       if (sender)
         inside.content = named;
+      if (ledger_.in_tail_of != no_group)
+        begin_generation(ledger_.in_tail_of.value());
+      if (ledger_.before_applied && ledger_.is_last(position_))
+        ledger_.before_applied(*inner_, inside, account_);
       answer_list answer;
       const auto count = inner_->apply({&inside, 1}, answer);
       TROUPE_ASSERT(count == 1 && answer.count() == 1, "a state machine applies and answers what it is given");
-      if (ledger_.in_tail_of != no_group)
-        begin_generation(ledger_.in_tail_of.value());
       ++position_;
       ledger_.applies(node_, position_, commands[done], answer.at(0),
                       is_hash_due() ? inner_->state_hash() : std::nullopt);
@@ -488,6 +494,11 @@ public:
     return inner_->saved_layout(version);
   }
   void visit_parts(machine_visitor& by) override { by.visit(*inner_); }
+  void use_account(memory_account& account) override {
+    account_ = &account;
+    if (auto* user = dynamic_cast<account_user*>(inner_.get()))
+      user->use_account(account);
+  }
 
   void begin_generation(std::uint64_t epoch) { position_ = ledger_.begin_generation(position_, epoch); }
   [[nodiscard]] state_size measure_state() const override { return inner_->measure_state(); }
@@ -542,6 +553,7 @@ private:
   operation_ledger& ledger_;
   peer_id node_;
   std::uint64_t position_; ///< Of the last command applied.
+  const memory_account* account_ = nullptr; ///< Valid only during the next command.
   bool is_typed_ = dynamic_cast<const typed_parts::typed_machine*>(inner_.get()) != nullptr;
   log_index last_index_;
   unsigned at_same_index_ = 0;

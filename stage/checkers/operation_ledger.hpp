@@ -20,6 +20,7 @@
 /// - in real time: what is asked after an answer has come takes effect behind it, and nobody sees what was not asked.
 #pragma once
 
+#include "messages/memory_account.hpp"
 #include "stage/checkers/history.hpp"
 #include "stage/engine/verdict.hpp"
 #include "troupe/client_messages.hpp"
@@ -80,6 +81,8 @@ public:
 
   /// A command is applied for the first time anywhere; in order of their places.
   std::function<void(operation_id, std::string_view content, std::string_view answer)> on_applied;
+  /// Precedes `on_applied`: the machine is about to get that command. Only a shard has its group's account.
+  std::function<void(state_machine&, const command&, const memory_account* of_group)> before_applied;
 
   /// A command of group 0 is applied by a node, whether or not others have applied it.
   std::function<void(peer_id node, operation_id id, const command& what, std::string_view answer)> on_each;
@@ -139,6 +142,8 @@ public:
   }
   /// Commands of group 0 that were applied anywhere.
   [[nodiscard]] std::uint64_t applied() const { return last_place(0); }
+  /// Returns whether no node has applied a command behind this place.
+  [[nodiscard]] bool is_last(std::uint64_t position) const { return position == last_place(position); }
   [[nodiscard]] const operation_tally& tally() const { return tally_; }
 
 private:
