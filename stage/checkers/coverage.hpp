@@ -71,18 +71,49 @@ inline constexpr auto sometimes_count = static_cast<std::size_t>(sometimes::coun
 /// What a mark is called in print.
 [[nodiscard]] std::string_view name_of(sometimes mark);
 
+/// What the clients of a served run have used or met during its faults. Each pair should share some run.
+enum class run_feature : std::uint8_t {
+  full_memory,
+  eviction,
+  shortage,
+  scripts,
+  sessions,
+  watch,
+  tracking,
+  blocking,
+  field_expiry,
+  channels,
+  moves ///< The last one. Only sharded runs have it.
+};
+
+inline constexpr std::array run_feature_names{"full memory", "eviction", "shortage", "scripts", "sessions", "WATCH",
+                                              "tracking", "blocking commands", "field expiry", "channels", "moves"};
+
 /// How often each was met.
 class coverage {
 public:
   void hit(sometimes mark) { ++counts_[static_cast<std::size_t>(mark)]; }
   [[nodiscard]] std::uint64_t of(sometimes mark) const { return counts_[static_cast<std::size_t>(mark)]; }
+  /// Only for the coverage of one run.
+  void hit(run_feature feature) {
+    const auto one = static_cast<std::size_t>(feature);
+    pairs_[one][one] = 1;
+    for (std::size_t other = 0; other < pairs_.size(); ++other)
+      pairs_[one][other] = pairs_[other][one] = pairs_[other][other];
+  }
+  /// Returns how many runs had both features, by their numbers.
+  [[nodiscard]] std::uint64_t runs_with(std::size_t one, std::size_t other) const { return pairs_[one][other]; }
   void add(const coverage& other) {
     for (std::size_t i = 0; i < counts_.size(); ++i)
       counts_[i] += other.counts_[i];
+    for (std::size_t i = 0; i < pairs_.size(); ++i)
+      for (std::size_t j = 0; j < pairs_.size(); ++j)
+        pairs_[i][j] += other.pairs_[i][j];
   }
 
 private:
   std::array<std::uint64_t, sometimes_count> counts_{};
+  std::array<std::array<std::uint64_t, run_feature_names.size()>, run_feature_names.size()> pairs_{};
 };
 
 } // namespace troupe

@@ -48,6 +48,8 @@ struct client_surroundings {
   std::function<void(const direct_operation&)> on_submitted = {};
   std::function<void(const direct_operation&, std::uint64_t place)> on_answered = {};
   std::function<void(const direct_operation&, refusal)> on_refused = {};
+  /// Kills a node, and starts it again after that time.
+  std::function<void(peer_id, duration)> restart = {};
 
   /// What a client asks a node next.
   [[nodiscard]] workload::request next(unsigned client, peer_id node) const;

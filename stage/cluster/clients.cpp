@@ -204,6 +204,12 @@ void stage_clients::welcome(peer_id id) {
     gate_->open(id);
 }
 
+void stage_clients::end_faults() {
+  let_ask(false);
+  if (gate_ != nullptr)
+    gate_->end_faults();
+}
+
 void stage_clients::finish(const std::set<peer_id>& healed) {
   if (gate_ != nullptr)
     gate_->finish(healed);

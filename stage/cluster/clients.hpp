@@ -39,6 +39,8 @@ public:
   void welcome(peer_id id);
   /// A node is gone: nobody will tell what became of what it was asked.
   void cut_off(peer_id id);
+  /// The cluster is about to be healed.
+  void end_faults();
   /// The run is about to end. Every store can serve at these nodes.
   void finish(const std::set<peer_id>& healed);
 

@@ -28,6 +28,8 @@ public:
   virtual void ask(unsigned client, peer_id node, std::uint64_t count) = 0;
   /// Sends one operation that group 0 has to commit.
   virtual void write_once(peer_id node) = 0;
+  /// The cluster is about to be healed.
+  virtual void end_faults() = 0;
   /// Runs the clock for the last checks. Every store can serve at these nodes.
   virtual void finish(const std::set<peer_id>& healed) = 0;
 

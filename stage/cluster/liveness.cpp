@@ -34,7 +34,7 @@ public:
 
   void of_second_phase() {
     world_.effects().heal();
-    clients_.let_ask(false);
+    clients_.end_faults();
     if (world_.is_sharded())
       of_many_groups();
     else

@@ -70,7 +70,14 @@ client_surroundings stage_world::surroundings_of_clients() {
             shards_.ledger().answered(one, life(one.at), place);
             progress_.answered(one);
           },
-          [this](const direct_operation& one, refusal why) { progress_.refused(one, why); }};
+          [this](const direct_operation& one, refusal why) { progress_.refused(one, why); },
+          [this](peer_id id, duration after) {
+            fault kill;
+            kill.what = fault_kind::kill;
+            kill.node = id;
+            kill.lasts = after;
+            strike(kill);
+          }};
 }
 
 // The nodes' reports about shards travel as a group that has no watch.

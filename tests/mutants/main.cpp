@@ -57,9 +57,9 @@ struct outcome {
 /// Returns the Redis clients that a mutant needs; nothing if others find it, too.
 std::optional<served::client_kind> clients_for(mutant awake) {
   using kind = served::client_kind;
-  if (awake >= mutant::N1 && awake <= mutant::N6)
+  if ((awake >= mutant::N1 && awake <= mutant::N6) || awake == mutant::N17 || awake == mutant::N18)
     return kind::memory;
-  if (awake >= mutant::N11 && awake <= mutant::N14)
+  if (awake >= mutant::N11 && awake <= mutant::N20)
     return kind::eviction;
   if ((awake >= mutant::V1 && awake <= mutant::V14) || awake == mutant::H11 || awake == mutant::H16)
     return kind::scripts;
@@ -88,7 +88,8 @@ bool needs_healing(mutant awake) {
 
 /// Returns whether a mutant needs a sharded server.
 bool needs_shards(mutant awake) {
-  return (awake >= mutant::H11 && awake <= mutant::H18) || awake == mutant::N21 || awake == mutant::N22;
+  return (awake >= mutant::H11 && awake <= mutant::H18) || awake == mutant::N19 || awake == mutant::N20
+      || awake == mutant::N21 || awake == mutant::N22;
 }
 
 /// Replaces the run's faults. `path` begins at the top of the repository, where script/mutants runs.

@@ -20,7 +20,6 @@ namespace {
 
 constexpr std::size_t most_caches = 4;
 constexpr std::size_t most_calls_of_cache = 8;
-constexpr std::array cached_keys{"{1}cached1", "{1}cached2", "{1}cached3"};
 
 class cache_clients final : public redis_clients {
 public:
@@ -36,13 +35,26 @@ public:
     const auto own = chosen->first;
     if (!chosen->second.is_tracking || chosen->second.calls >= most_calls_of_cache)
       return;
-    const std::string key = cached_keys.at(chance_.below(cached_keys.size()));
+    const std::string key = keys_.at(chance_.below(keys_.size()));
     switch (chance_.below(uses_scripts_ ? 7 : 6)) {
     case 0: return write(own, key);
     case 1: return read(own, key, {{"MULTI"}, {"GET", key}, {"EXEC"}});
     case 2: return ping(own);
     case 6: return read(own, key, {{"EVAL", "return redis.call('get',ARGV[1])", "1", "{1}other", key}});
     default: return read(own, key, {{"GET", key}});
+    }
+  }
+
+  // The counters differ from now on, so new ones take over. Their versions reveal a client that keeps the evicted key.
+  void evicted(const std::string& key) override {
+    if (std::ranges::count(keys_, key) == 0)
+      return;
+    first_version_ += 1'000'000;
+    for (auto& each : keys_) {
+      for (auto& [line, one] : caches_)
+        if (each != key)
+          one.seen.invalidate(each);
+      each = each.substr(0, each.find('v')) + 'v' + std::to_string(first_version_);
     }
   }
 
@@ -53,9 +65,9 @@ public:
       if (one.is_tracking && std::ranges::count(healed, one.node) > 0)
         last.push_back(line);
     for (const auto line : last)
-      write(line, cached_keys[0]);
+      write(line, keys_[0]);
     for (const auto line : last)
-      read(line, cached_keys[1], {{"GET", cached_keys[1]}});
+      read(line, keys_[1], {{"GET", keys_[1]}});
     const auto is_answered = [this](line_id line) { return !caches_.contains(line) || caches_.at(line).calls == 0; };
     if (!cluster_.run_until(std::chrono::minutes{2}, [&] { return std::ranges::all_of(last, is_answered); }))
       cluster_.fail("I36: a caching client of a healed node stays connected, and gets no reply");
@@ -76,11 +88,11 @@ private:
   };
 
   /// Returns the transaction that raises all counters. With a `key`, it reads that first.
-  static std::vector<words> raise_all(const std::string& key) {
+  [[nodiscard]] std::vector<words> raise_all(const std::string& key) const {
     std::vector<words> commands{words{"MULTI"}};
     if (!key.empty())
       commands.push_back({"GET", key});
-    for (const auto* each : cached_keys)
+    for (const auto& each : keys_)
       commands.push_back({"INCR", each});
     commands.push_back({"EXEC"});
     return commands;
@@ -173,12 +185,14 @@ private:
       auto& one = caches_.at(line);
       --one.calls;
       const auto& value = end.reply.elements.empty() ? end.reply : end.reply.elements.front();
-      if (value.what == resp_reply::kind::bulk || value.what == resp_reply::kind::null) {
-        const auto version = std::stoll('0' + value.text);
-        if (!cluster_.is_sharded()) // There, only PING waits for the invalidations.
-          cluster_.fail(one.seen.shown(version));
+      if ((value.what == resp_reply::kind::bulk || value.what == resp_reply::kind::null)
+          && std::ranges::count(keys_, key) > 0) {
+        const auto version = first_version_ + std::stoll('0' + value.text);
+        const auto shown = value.text.empty() ? 0 : version; // A missing counter shows no write.
+        if (!cluster_.is_sharded())                          // There, only PING waits for the invalidations.
+          cluster_.fail(one.seen.shown(shown));
         one.seen.keep(key, version);
-        newest_ = std::max<std::int64_t>(newest_, version);
+        newest_ = std::max<std::int64_t>(newest_, shown);
       }
       if (is_write && one.skips_own)
         one.seen.invalidate_all();
@@ -187,6 +201,8 @@ private:
   }
 
   bool uses_scripts_;
+  std::array<std::string, 3> keys_{"{1}cached1", "{1}cached2", "{1}cached3"};
+  std::int64_t first_version_ = 0; ///< Of these keys, while they are missing.
   std::map<line_id, cache> caches_;
   std::int64_t newest_ = 0; ///< The highest version that a reply has shown.
 };

@@ -2,6 +2,8 @@
 #include "app/cli/sim/data_search.hpp"
 #include "app/cli/sim/served/redis_clients.hpp"
 
+#include <map>
+
 namespace troupe::served {
 
 namespace {
@@ -20,6 +22,13 @@ public:
       watch(cluster_.connect(node), draw_.watch(chance_));
     else
       cluster_.send(line, begin(draw_.any(chance_)));
+  }
+
+  // An eviction is a deletion whose reply no client gets.
+  void evicted(const std::string& key) override {
+    watchers_->evicted(key);
+    if (const auto found = deletions_.find(key); found != deletions_.end())
+      history_.asked(operation_id{++calls_}, found->second, ++now_);
   }
 
   void finish(const std::vector<peer_id>& /*healed*/) override { cluster_.fail(history_.trouble().value_or("")); }
@@ -53,7 +62,7 @@ private:
             }};
   }
 
-  static std::vector<words> commands_of(const data_request& request) {
+  std::vector<words> commands_of(const data_request& request) {
     auto all = request.commands;
     if (request.what == data_request::kind::watch) {
       auto& command = all.emplace_back(request.watched);
@@ -65,13 +74,23 @@ private:
     for (auto& command : all)
       for (auto& word : command)
         if (word.starts_with('g')) // Only keys do.
-          word = key_in(request.group, word);
+          word = note_key(request.group, word);
     return all;
+  }
+
+  /// Returns the store's name for a key of the model.
+  std::string note_key(unsigned group, const std::string& name) {
+    auto key = key_in(group, name);
+    auto& deletion = deletions_[key];
+    deletion.group = group;
+    deletion.commands = {data_command{"DEL", name}};
+    return key;
   }
 
   data_draw draw_;
   std::unique_ptr<redis_clients> watchers_;
   data_history history_;
+  std::map<std::string, data_request> deletions_; ///< Of each key in use.
   std::uint64_t calls_ = 0;
   event_ordinal now_ = 0;
 };

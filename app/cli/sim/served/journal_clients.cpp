@@ -8,6 +8,7 @@
 #include <array>
 #include <deque>
 #include <map>
+#include <set>
 
 namespace troupe::served {
 
@@ -44,6 +45,8 @@ public:
     commands.back().insert(commands.back().begin(), once.begin(), once.end());
     try_once(node, {&to, write, std::move(commands), std::move(in)});
   }
+
+  void evicted(const std::string& key) override { gone_.insert(key); }
 
   void finish(const std::vector<peer_id>& healed) override {
     for (auto& each : journals_) {
@@ -88,7 +91,7 @@ private:
     const auto key = key_in(chance_.roll(), "lasting");
     const auto look = [this, key, node, until = cluster_.unix_milliseconds(node) + 1'800'000](const call_end& end) {
       if (end.how == call_end::answered && end.reply.number == 0 && cluster_.are_clocks_right()
-          && cluster_.unix_milliseconds(node) < until)
+          && cluster_.unix_milliseconds(node) < until && !gone_.contains(key))
         cluster_.fail("D1: " + key + " is gone before its deadline, and all clocks are right");
     };
     const auto on_end = [this, key, look](const call_end& end) {
@@ -102,7 +105,7 @@ private:
 
   journal& any_journal() {
     auto*& one = in_use_.at(chance_.below(in_use_.size()));
-    if (one == nullptr || one->seen.writes() >= writes_per_journal) {
+    if (one == nullptr || one->seen.writes() >= writes_per_journal || gone_.contains(one->key)) {
       const auto number = journals_.size();
       one = &journals_.emplace_back(journal{number, key_in(number, 'j' + std::to_string(number))});
     }
@@ -164,8 +167,8 @@ private:
       next.may_have_run = next.may_have_run || is_answered || end.how == call_end::unknown;
       if (is_answered)
         static_cast<void>(judge(*next.to, next.write, reply));
-      const bool may_pass =
-          end.how == call_end::unknown || reply.is_lost() || reply.is_error("CLUSTERDOWN") || reply.is_error("BUSY");
+      const bool may_pass = end.how == call_end::unknown || reply.is_lost() || reply.is_error("CLUSTERDOWN")
+          || reply.is_error("BUSY") || reply.is_error("OOM");
       if (++next.tries < most_tries && (is_answered ? chance_.chance(30) : may_pass))
         cluster_.after(up_to(300), [this, next] { try_once(cluster_.any_node(), next); });
       else if (is_answered)
@@ -193,12 +196,13 @@ private:
   }
 
   void report(const journal& of, const std::string& wrong) {
-    if (!wrong.empty())
+    if (!wrong.empty() && !gone_.contains(of.key))
       cluster_.fail("I34: the key " + of.key + ' ' + wrong);
   }
 
   bool uses_level_2_;
   std::deque<journal> journals_;
+  std::set<std::string> gone_; ///< Evicted keys. A journal is judged only until then.
   std::array<journal*, 2> in_use_{};
   std::deque<session> idle_sessions_;
   std::uint64_t sessions_ = 0;

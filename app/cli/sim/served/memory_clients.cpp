@@ -1,6 +1,6 @@
 // Clients that press against a memory limit, with commands whose effects are far larger than they are.
+#include "app/cli/sim/served/memory_checker.hpp"
 #include "app/cli/sim/served/redis_clients.hpp"
-#include "app/cli/sim/served/simulated_memory.hpp"
 
 #include <string>
 
@@ -10,12 +10,12 @@ namespace {
 
 class memory_clients final : public redis_clients {
 public:
-  memory_clients(redis_cluster& cluster, dice& chance, simulated_memory& memory)
-      : redis_clients{cluster, chance}, memory_{memory} {}
+  memory_clients(redis_cluster& cluster, dice& chance, const memory_checker& seen)
+      : redis_clients{cluster, chance}, seen_{seen} {}
 
   void ask(line_id line, peer_id node) override {
     const auto slot = chance_.below(6);
-    switch (memory_.has_limits() ? chance_.below(10) : 0) {
+    switch (seen_.has_limits() ? chance_.below(10) : 0) {
     case 0: return cluster_.send(line, {{{"STRLEN", any_key(slot)}}});
     case 1:
     case 2: return cluster_.send(line, {{{"DEL", any_key(slot), any_key(slot)}}, expect_no_oom()});
@@ -26,34 +26,28 @@ public:
     }
   }
 
-  // A full store must open again without any deletion, once its nodes have room.
-  void finish(const std::vector<peer_id>& healed) override {
-    if (!memory_.has_limits() || healed.empty())
-      return;
-    const words write{"APPEND", key_in(0, "last"), std::string(300, 'x')};
-    const auto is_refused = [&] { return cluster_.demand(healed.front(), write).is_error("OOM"); };
-    for (int writes = 0; writes < 100 && !is_refused(); ++writes) {
-    }
-    memory_.relieve();
-    for (int seconds = 0; is_refused(); ++seconds) {
-      if (seconds == 60)
-        return cluster_.fail("I38: all nodes have room, and writes still get OOM");
-      cluster_.run_until(std::chrono::seconds{1}, [] { return false; });
-    }
-  }
-
 private:
   [[nodiscard]] std::string any_key(std::uint64_t slot) { return key_in(slot, 'm' + std::to_string(chance_.below(4))); }
   [[nodiscard]] std::string any_size() {
-    return std::to_string(chance_.below(chance_.chance(80) ? simulated_memory::room / 8 : simulated_memory::room));
+    return std::to_string(chance_.below(chance_.chance(80) ? simulated_memory::limit / 8 : simulated_memory::limit));
   }
 
   [[nodiscard]] words growing_command(std::uint64_t slot) {
-    switch (chance_.below(5)) {
+    const auto element = std::to_string(chance_.below(8)) + std::string(100, 'x');
+    const auto set = [&] { return any_key(slot) + "set"; };
+    switch (chance_.below(16)) {
     case 0: return {"SET", any_key(slot), std::string(1 + chance_.below(150), 'v'), "PX", "2000"};
     case 1: return {"COPY", any_key(slot), any_key(slot), "REPLACE"};
     case 2: return {"BITOP", "OR", any_key(slot), any_key(slot), any_key(slot)};
     case 3: return {"SETBIT", any_key(slot), any_size() + '0', "1"};
+    case 4: return {"RPUSH", any_key(slot), element};
+    case 5: return {"HSETEX", any_key(slot), "PX", "3000", "FIELDS", "1", element, "v"};
+    case 6: return {"XADD", any_key(slot), "*", "f", element};
+    case 7: return {"SADD", set(), element};
+    case 8: return {"SMOVE", set(), set(), element};
+    case 9: return {"ZUNIONSTORE", any_key(slot), "2", set(), set()};
+    case 10: return {"RENAME", set(), any_key(slot)};
+    case 11: return {"PEXPIRE", any_key(slot), "5000"};
     default: return {"SETRANGE", any_key(slot), any_size(), "x"};
     }
   }
@@ -76,7 +70,9 @@ private:
   }
 
   /// Returns a key that only one transaction or script writes.
-  [[nodiscard]] std::string new_witness(std::uint64_t slot) { return key_in(slot, 'w' + std::to_string(++witnesses_)); }
+  [[nodiscard]] std::string new_witness(std::uint64_t slot) {
+    return key_in(slot, "witness" + std::to_string(++witnesses_));
+  }
 
   [[nodiscard]] std::function<void(const call_end&)> expect_no_oom() {
     return [this](const call_end& end) {
@@ -99,14 +95,14 @@ private:
     };
   }
 
-  simulated_memory& memory_;
+  const memory_checker& seen_;
   std::uint64_t witnesses_ = 0;
 };
 
 } // namespace
 
-std::unique_ptr<redis_clients> make_memory_clients(redis_cluster& cluster, dice& chance, simulated_memory& memory) {
-  return std::make_unique<memory_clients>(cluster, chance, memory);
+std::unique_ptr<redis_clients> make_memory_clients(redis_cluster& cluster, dice& chance, const memory_checker& seen) {
+  return std::make_unique<memory_clients>(cluster, chance, seen);
 }
 
 } // namespace troupe::served

@@ -25,9 +25,14 @@ void queue_checker::answered(const std::string& word) {
     known->second.is_answered = true;
 }
 
+void queue_checker::evicted(const std::string& element) {
+  if (const auto known = elements_.find(element); known != elements_.end())
+    known->second.may_be_evicted = true;
+}
+
 std::string queue_checker::missing(std::size_t unknown) const {
   for (const auto& [element, its] : elements_) {
-    if (!its.is_acknowledged || its.is_received)
+    if (!its.is_acknowledged || its.is_received || its.may_be_evicted)
       continue;
     if (!its.is_answered)
       return "D6: " + element + " was pushed, and is neither given to a client nor there";

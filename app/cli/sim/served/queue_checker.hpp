@@ -21,6 +21,8 @@ public:
   [[nodiscard]] std::string received(const std::string& element);
   /// A store has put the element into an answer. Other words are ignored.
   void answered(const std::string& word);
+  /// The list has been evicted, perhaps with this element.
+  void evicted(const std::string& element);
 
   /// Returns the violation if no element is under way any more. Clients have missed the replies to pops of up to
   /// `unknown` elements: so many may have ended in an answer.
@@ -31,6 +33,7 @@ private:
     bool is_acknowledged = false;
     bool is_answered = false;
     bool is_received = false;
+    bool may_be_evicted = false;
   };
 
   std::map<std::string, fate> elements_; ///< All that were not refused.

@@ -4,6 +4,7 @@
 #include "app/store/waiting.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <sstream>
 
@@ -36,6 +37,12 @@ public:
       seen_.answered(word);
   }
 
+  void evicted(const std::string& key) override {
+    if (const auto found = pushed_.find(key); found != pushed_.end())
+      for (const auto& each : found->second)
+        seen_.evicted(each);
+  }
+
   void finish(const std::vector<peer_id>& healed) override {
     wake_workers(healed);
     // Held elements go back to their lists, perhaps to be held for another dead client.
@@ -56,6 +63,7 @@ private:
   redis_call push(std::uint64_t queue) {
     words elements(1 + chance_.below(2));
     std::ranges::generate(elements, [this] { return seen_.begin_push(); });
+    std::ranges::copy(elements, std::back_inserter(pushed_[key_of(queue)]));
     words command{chance_.chance(50) ? "LPUSH" : "RPUSH", key_of(queue)};
     command.insert(command.end(), elements.begin(), elements.end());
     return {{command}, [this, elements](const call_end& end) {
@@ -72,7 +80,7 @@ private:
     unknown_ += count;
     const auto on_end = [this, count](const call_end& end) {
       unknown_ -= end.how == call_end::unknown ? 0 : count;
-      if (end.how == call_end::answered && end.reply.is_error())
+      if (end.reply.is_error("OOM") || (end.how == call_end::answered && end.reply.is_error()))
         cluster_.fail("a blocking pop gets the error " + end.reply.text);
       if (end.reply.elements.empty())
         return;
@@ -141,6 +149,7 @@ private:
   }
 
   queue_checker seen_;
+  std::map<std::string, words> pushed_; ///< By key.
   std::map<line_id, worker> workers_;
   std::size_t unknown_ = 0; ///< The most elements that pops without a reply may have taken.
 };

@@ -16,11 +16,14 @@
 
 namespace troupe::served {
 
-class simulated_memory;
+class memory_checker;
 
 using words = std::vector<std::string>;
 /// Names a connection. 0 is none.
 using line_id = std::uint64_t;
+
+/// A time to live. No clock of a run jumps so far.
+inline constexpr auto lasting_seconds = "2000000000";
 
 struct call_end {
   enum kind : std::uint8_t {
@@ -59,8 +62,11 @@ public:
   virtual void after(duration delay, std::function<void()> act) = 0;
   /// Only for `redis_clients::finish`. Runs the clock until `holds`, for `span` at most. Returns whether it holds.
   virtual bool run_until(duration span, const std::function<bool()>& holds) = 0;
-  /// Likewise. Repeats the command until it is answered, and ends the run if it never is.
+  /// Likewise. Repeats the command until it gets an answer or OOM, and else ends the run.
   virtual resp_reply demand(peer_id node, const words& command) = 0;
+  /// Kills the node, and starts it again after that time.
+  virtual void restart(peer_id node, duration after) = 0;
+  virtual void set_memory_limit(std::int64_t bytes) = 0;
   /// Reports a violation, unless `what` is empty.
   virtual void fail(const std::string& what) = 0;
 
@@ -83,7 +89,9 @@ public:
   virtual void ask(line_id line, peer_id node) = 0;
   /// A store has applied an entry for the first time.
   virtual void applied(std::string_view /*answer*/) {}
-  /// Makes the last checks. These nodes can serve.
+  /// That entry has evicted keys, and this one is gone. No client has seen that yet.
+  virtual void evicted(const std::string& /*key*/) {}
+  /// Makes the last checks. These nodes can serve, and have room.
   virtual void finish(const std::vector<peer_id>& /*healed*/) {}
 
 protected:
@@ -106,9 +114,9 @@ protected:
 [[nodiscard]] std::unique_ptr<redis_clients> make_watch_clients(redis_cluster& cluster, dice& chance,
                                                                 feature_level wanted_level);
 [[nodiscard]] std::unique_ptr<redis_clients> make_memory_clients(redis_cluster& cluster, dice& chance,
-                                                                 simulated_memory& memory);
+                                                                 const memory_checker& seen);
 [[nodiscard]] std::unique_ptr<redis_clients> make_eviction_clients(redis_cluster& cluster, dice& chance,
-                                                                   simulated_memory& memory);
+                                                                   const memory_checker& seen, bool is_volatile);
 [[nodiscard]] std::unique_ptr<redis_clients> make_queue_clients(redis_cluster& cluster, dice& chance);
 [[nodiscard]] std::unique_ptr<redis_clients> make_channel_clients(redis_cluster& cluster, dice& chance,
                                                                   feature_level wanted_level);

@@ -50,6 +50,15 @@ std::optional<refusal> refusal_in(const resp_reply& reply) {
   return std::nullopt;
 }
 
+std::optional<run_feature> feature_of(const words& command) {
+  using enum run_feature;
+  static const std::map<std::string, run_feature> features{
+      {"FCALL", scripts},   {"EVAL", scripts},   {"TROUPE.ONCE", sessions}, {"WATCH", watch},
+      {"CLIENT", tracking}, {"BLPOP", blocking}, {"HSETEX", field_expiry},  {"SUBSCRIBE", channels}};
+  const auto found = features.find(command.front());
+  return found != features.end() ? std::optional{found->second} : std::nullopt;
+}
+
 /// Removes the whole lines from `resp3`, and returns them in RESP2. No value of these clients looks like such a line.
 std::string take_as_resp2(std::string& resp3) {
   std::string lines;
@@ -127,6 +136,11 @@ void redis_connections::probe(peer_id node) {
     }
   };
   call(node, {{{"GET", key}}, on_end});
+}
+
+void redis_connections::note_feature(run_feature used) {
+  if (!have_faults_ended_)
+    around_.marks.hit(used);
 }
 
 void redis_connections::watch_clocks() {
@@ -219,7 +233,8 @@ resp_reply redis_connections::demand(peer_id node, const words& command) {
   while (around_.runtime.now() < until) {
     const auto result = std::make_shared<std::optional<call_end>>();
     call(node, {{command}, [result](const call_end& end) { *result = end; }});
-    if (around_.runtime.run_until(until, [&] { return result->has_value(); }) && (*result)->how == call_end::answered)
+    if (around_.runtime.run_until(until, [&] { return result->has_value(); })
+        && ((*result)->how == call_end::answered || (*result)->reply.is_error("OOM")))
       return (*result)->reply;
     around_.runtime.run_for(std::chrono::milliseconds{100});
   }
@@ -366,6 +381,12 @@ void redis_connections::receive_reply(line_id line, connection& on, call_end end
   const auto why = refusal_in(end.reply);
   if (why)
     end.how = why == refusal::uncertain ? call_end::unknown : call_end::refused;
+  if (end.reply.is_error("OOM")) { // To the ledger it is an answer, since the store has served.
+    end.how = call_end::refused;
+    note_feature(run_feature::full_memory);
+  } else if (const auto used = feature_of(ended.call.commands.back()); used && !end.reply.is_error()) {
+    note_feature(*used);
+  }
   if (ended.id != operation_id{} && why) {
     around_.count_refusal(on.node, *why);
     around_.refuse(ended.id, *why);

@@ -36,6 +36,9 @@ public:
   void end_input(line_id line);
   /// Reads a key on a connection of its own, and reports the end to the check of progress (L10).
   void probe(peer_id node);
+  /// Counts a feature for the run, unless its faults have ended.
+  void note_feature(run_feature used);
+  void end_faults() { have_faults_ended_ = true; }
 
   line_id connect(peer_id node) override;
   void send(line_id line, redis_call call) override;
@@ -46,6 +49,8 @@ public:
   void after(duration delay, std::function<void()> act) override { around_.runtime.after(delay, std::move(act)); }
   bool run_until(duration span, const std::function<bool()>& holds) override;
   resp_reply demand(peer_id node, const words& command) override;
+  void restart(peer_id node, duration after) override { around_.restart(node, after); }
+  void set_memory_limit(std::int64_t bytes) override { nodes_.set_limit(bytes); }
   void fail(const std::string& what) override;
   [[nodiscard]] bool is_sharded() const override { return around_.knobs.shards.has_value(); }
   peer_id any_node() override { return peer_id{1 + chance_.below(around_.knobs.nodes)}; }
@@ -109,6 +114,7 @@ private:
   line_id last_line_ = 0;
   std::optional<std::int64_t> clock_at_start_;
   bool are_clocks_right_ = true;
+  bool have_faults_ended_ = false;
 };
 
 } // namespace troupe::served

@@ -1,11 +1,14 @@
 #include "app/cli/sim/served/served_workload.hpp"
 
+#include "app/cli/sim/served/memory_story.hpp"
 #include "app/cli/sim/served/redis_connections.hpp"
 #include "app/cli/sim/served/store_with_twin.hpp"
 #include "app/kv/command.hpp"
 #include "app/protocol/slots.hpp"
 #include "stage/cluster/gate.hpp"
 
+#include <algorithm>
+#include <functional>
 #include <map>
 #include <utility>
 #include <vector>
@@ -26,18 +29,7 @@ public:
     around_ = &around;
     chance_ = chance;
     cluster_ = std::make_unique<redis_connections>(around, chance_);
-    // Other clients do not expect OOM. The choice is rolled apart from theirs.
-    auto own = dice{chance}.fork();
-    if (only_ ? only_ == client_kind::memory || only_ == client_kind::eviction
-              : around.knobs.wanted_level >= 3 && own.chance(25)) {
-      auto& memory = cluster_->nodes().limit_memory(
-          {own, around.knobs.nodes, cluster_->is_sharded(), [this](const std::string& what) { cluster_->fail(what); }});
-      const bool evicts = only_ ? only_ == client_kind::eviction : own.chance(50);
-      if (evicts)
-        memory.evict_by(static_cast<kv::eviction_policy>(1 + own.below(kv::eviction_policy_names.size() - 1)));
-      kinds_.push_back((evicts ? make_eviction_clients : make_memory_clients)(*cluster_, chance_, memory));
-      return;
-    }
+    draw_limit(chance.fork());
     const bool uses_level_2 = only_ || around.knobs.wanted_level > 1 || chance_.chance(50);
     const auto has = [&](client_kind kind) { return only_ ? kind == only_ : chance_.chance(50); };
     kinds_.push_back(make_journal_clients(*cluster_, chance_, uses_level_2));
@@ -56,6 +48,7 @@ public:
   }
 
   void detach() override {
+    around_->ledger.before_applied = nullptr;
     kinds_.clear();
     cluster_.reset();
   }
@@ -107,14 +100,60 @@ public:
       around_->marks.hit(sometimes::read_through_the_log);
     for (const auto& each : kinds_)
       each->applied(answer);
+    if (!memory_seen_)
+      return;
+    cluster_->fail(memory_seen_->end_entry(answer));
+    for (const auto& key : memory_seen_->victims()) {
+      cluster_->note_feature(run_feature::eviction);
+      for (const auto& each : kinds_)
+        each->evicted(key);
+    }
+  }
+
+  void map_changed(const shard_map& map) override {
+    const auto before = std::exchange(owners_, map.owners);
+    if (!before.empty() && std::ranges::count(before, no_group) == 0 && before != owners_
+        && (!memory_seen_ || memory_seen_->has_limits()))
+      cluster_->note_feature(run_feature::moves);
+  }
+
+  // No shard moves to a full node, and the last checks of most clients write.
+  void end_faults() override {
+    if (memory_ != nullptr) {
+      if (memory_->was_short())
+        cluster_->note_feature(run_feature::shortage);
+      memory_->squeeze(nobody);
+      cluster_->set_memory_limit(simulated_memory::lifted_limit);
+    }
+    cluster_->end_faults();
   }
 
   void finish(const std::set<peer_id>& healed) override {
+    const std::vector<peer_id> nodes{healed.begin(), healed.end()};
     for (const auto& each : kinds_)
-      each->finish({healed.begin(), healed.end()});
+      each->finish(nodes);
+    if (memory_seen_ && memory_seen_->has_limits())
+      play_memory_story(*cluster_, chance_, *memory_, *memory_seen_, nodes);
   }
 
 private:
+  /// The choice is rolled apart from that of the other clients.
+  void draw_limit(dice own) {
+    if (only_ ? only_ != client_kind::memory && only_ != client_kind::eviction
+              : around_->knobs.wanted_level < 3 || !own.chance(60))
+      return;
+    const bool evicts = only_ ? only_ == client_kind::eviction : own.chance(60);
+    const auto policy =
+        static_cast<kv::eviction_policy>(evicts ? 1 + own.below(kv::eviction_policy_names.size() - 1) : 0);
+    memory_ = &cluster_->nodes().limit_memory({own.fork(), policy, own.chance(30)});
+    auto& seen = memory_seen_.emplace(*memory_);
+    around_->ledger.before_applied = std::bind_front(&memory_checker::begin_entry, &seen);
+    if (evicts)
+      kinds_.push_back(make_eviction_clients(*cluster_, chance_, seen, kv::is_volatile(policy)));
+    if (!evicts || own.chance(40))
+      kinds_.push_back(make_memory_clients(*cluster_, chance_, seen));
+  }
+
   /// Sends a command that the node answers by itself.
   void chat(line_id line) {
     const auto word = 'w' + std::to_string(++chats_);
@@ -143,6 +182,9 @@ private:
   dice chance_{0};
   std::unique_ptr<redis_connections> cluster_;
   std::vector<std::unique_ptr<redis_clients>> kinds_;
+  simulated_memory* memory_ = nullptr; ///< Null: the run has no limit.
+  std::optional<memory_checker> memory_seen_;
+  std::vector<group_id> owners_; ///< Of the shards.
   bool has_twins_ = false;
   std::map<std::pair<unsigned, peer_id>, line_id> lines_; ///< Of each client to each node.
   std::map<peer_id, instant> probes_at_;

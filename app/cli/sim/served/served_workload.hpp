@@ -10,7 +10,7 @@
 
 namespace troupe::served {
 
-/// Every run has the clients of `journals`, but for those of `memory` and `eviction`: they are alone. See README.md.
+/// Every run has the clients of `journals`. Those of `memory` and `eviction` bring a limit. See README.md.
 enum class client_kind : std::uint8_t { journals, data, queues, channels, scripts, caches, memory, eviction };
 
 /// Returns a `client_gate`. Without `only`, each run draws its other kinds of clients.

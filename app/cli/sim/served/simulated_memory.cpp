@@ -1,34 +1,35 @@
 #include "app/cli/sim/served/simulated_memory.hpp"
 
-#include <algorithm>
 #include <chrono>
 
 namespace troupe::served {
 
-std::uint64_t simulated_memory::measure(peer_id node, const commands::store_statistics& stores) {
-  has_limits_ = has_limits_ || std::ranges::any_of(stores.accounts, &memory_account::is_set);
-  if (is_relieved_)
-    return 0;
-  // A short write is not measured before it runs. A sharded node may also get the shards of all others.
-  constexpr std::uint64_t short_write = 1024;
-  const auto most = (room + margin + short_write) * (is_sharded_ ? 2 * nodes_ : 1);
-  if (stores.live_bytes > most)
-    fail_("I38: node " + std::to_string(node.value()) + " holds " + std::to_string(stores.live_bytes)
-          + " bytes, and its limit and margin allow " + std::to_string(most));
-  live_bytes_[node] = stores.live_bytes;
-  if (squeezed_ != 0)
-    return base + squeezed_ + stores.live_bytes;
-  // A cache gives way to other memory, so much of that would rightly empty it.
-  if (chance_.chance(5))
-    varying_[node] =
-        chance_.chance(70) ? 0 : chance_.below(policy_ == kv::eviction_policy::noeviction ? room : room / 8);
-  return base + varying_[node] + stores.live_bytes;
+resp::system_memory simulated_memory::measure(peer_id node) {
+  constexpr auto without_headroom = allowed - allowed / 10;
+  const auto up_to = [this](std::uint64_t bytes) { return static_cast<std::int64_t>(chance_.below(bytes)); };
+  auto& other = other_bytes_[node];
+  if (has_shortages_ && chance_.below(500) == 0)
+    other = allowed - limit - up_to(allowed / 5);
+  else if (chance_.chance(10))
+    other = has_shortages_ && chance_.chance(3) ? without_headroom - up_to(2 * limit) + limit / 2
+                                                : up_to(chance_.chance(50) ? limit : allowed / 2);
+  // A squeezed node gives no freed data back to the system.
+  const auto resident = node == squeezed_ ? allowed - allowed / 16 : other + last_reports_[node].live_bytes;
+  was_short_ = was_short_ || resident > allowed / 4 * 3;
+  return {allowed, allowed - resident, resident};
+}
+
+void simulated_memory::squeeze(peer_id node) {
+  squeezed_ = node;
+  has_shortages_ = false;
+  other_bytes_.clear();
 }
 
 std::map<peer_id, resp::memory_report> simulated_memory::exchange(peer_id node, const resp::memory_report& report,
                                                                   instant now) {
+  last_reports_[node] = report;
   if (chance_.chance(60))
-    reports_[node] = {now, report};
+    reports_[node] = {now, node == replayed_.first ? replayed_.second : report};
   std::map<peer_id, resp::memory_report> others;
   for (const auto& [id, each] : reports_)
     if (id != node && now - each.first < std::chrono::seconds{2})

@@ -1,64 +1,59 @@
 /// \file
-/// The memory of simulated nodes that have a limit.
+/// The limit of simulated nodes, and what their system counts.
 #pragma once
 
 #include "app/health/memory_report.hpp"
 #include "app/kv/cluster_settings.hpp"
-#include "app/store/store_statistics.hpp"
+#include "app/node/memory_guard.hpp"
 #include "troupe/dice.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
-#include <functional>
 #include <map>
-#include <string>
 #include <utility>
 
 namespace troupe::served {
 
-/// A node uses a base, a varying amount, and the live bytes of its stores. All sizes are in bytes.
-/// Each measurement checks I38: the live bytes stay within the limit and the margin.
+/// Beside its data, a node uses other memory. That varies freely, far beyond the limit. All sizes are in bytes.
 class simulated_memory {
 public:
-  static constexpr std::uint64_t base = std::uint64_t{16} << 10;
-  static constexpr std::uint64_t room = std::uint64_t{24} << 10;
-  static constexpr std::uint64_t margin = std::uint64_t{4} << 10;
+  static constexpr std::int64_t limit = std::int64_t{24} << 10;
+  static constexpr std::int64_t margin = std::int64_t{4} << 10;
+  /// No run reaches this limit.
+  static constexpr std::int64_t lifted_limit = std::int64_t{64} << 20;
+  /// What the system allows each process.
+  static constexpr std::int64_t allowed = std::int64_t{4} << 30;
 
-  /// `fail` reports a violation.
-  simulated_memory(dice chance, std::uint64_t nodes, bool is_sharded, std::function<void(const std::string&)> fail)
-      : chance_{chance}, nodes_{nodes}, is_sharded_{is_sharded}, fail_{std::move(fail)} {}
+  /// With `has_shortages`, other memory sometimes leaves a node next to no headroom.
+  simulated_memory(dice chance, kv::eviction_policy policy, bool has_shortages)
+      : chance_{chance}, policy_{policy}, has_shortages_{has_shortages} {}
 
-  /// Returns what the node uses.
-  [[nodiscard]] std::uint64_t measure(peer_id node, const commands::store_statistics& stores);
+  [[nodiscard]] resp::system_memory measure(peer_id node);
   /// Takes a node's report, unless it is lost. Returns the recent reports of all other nodes.
   [[nodiscard]] std::map<peer_id, resp::memory_report> exchange(peer_id node, const resp::memory_report& report,
                                                                 instant now);
 
-  /// Returns whether some replica has applied limits. Before that, nothing bounds a pipeline.
-  [[nodiscard]] bool has_limits() const { return has_limits_; }
-  /// From now on, every node measures no memory at all.
-  void relieve() { is_relieved_ = true; }
-
-  /// The nodes start with this policy. Call it before the first one does.
-  void evict_by(kv::eviction_policy policy) { policy_ = policy; }
   [[nodiscard]] kv::eviction_policy policy() const { return policy_; }
-  /// From now on, every node uses this much beside its base and its keys.
-  void squeeze(std::uint64_t bytes) { squeezed_ = bytes; }
-  /// Returns what the node has last measured.
-  [[nodiscard]] std::uint64_t live_bytes(peer_id node) { return live_bytes_[node]; }
+  [[nodiscard]] bool is_cache() const { return policy_ != kv::eviction_policy::noeviction; }
+  [[nodiscard]] const resp::memory_report& last_report(peer_id node) { return last_reports_[node]; }
+  /// From now on the others get this report of `node`, as if it replayed its log. It may be `nobody`.
+  void replay(peer_id node, const resp::memory_report& old = {}) { replayed_ = {node, old}; }
+
+  /// From now on, only this node is short of memory. It may be `nobody`.
+  void squeeze(peer_id node);
+  /// Returns whether some node has lacked headroom so far.
+  [[nodiscard]] bool was_short() const { return was_short_; }
 
 private:
   dice chance_;
-  std::uint64_t nodes_;
-  bool is_sharded_;
-  std::function<void(const std::string&)> fail_;
-  std::map<peer_id, std::uint64_t> varying_;
+  kv::eviction_policy policy_;
+  bool has_shortages_;
+  bool was_short_ = false;
+  peer_id squeezed_;
+  std::map<peer_id, std::int64_t> other_bytes_;
+  std::map<peer_id, resp::memory_report> last_reports_;
+  std::pair<peer_id, resp::memory_report> replayed_;
   std::map<peer_id, std::pair<instant, resp::memory_report>> reports_;
-  std::map<peer_id, std::uint64_t> live_bytes_;
-  kv::eviction_policy policy_ = kv::eviction_policy::noeviction;
-  std::uint64_t squeezed_ = 0;
-  bool has_limits_ = false;
-  bool is_relieved_ = false;
 };
 
 } // namespace troupe::served

@@ -2,6 +2,7 @@
 
 #include "app/cli/sim/served/store_with_twin.hpp"
 
+#include <array>
 #include <utility>
 
 namespace troupe::served {
@@ -22,7 +23,7 @@ public:
                     gateway_surroundings around)
       : gateway{config, std::move(peer), std::move(options)}, around_{std::move(around)} {
     server_.node().memory_margin = simulated_memory::margin;
-    server_.node().least_memory_limit = 0;
+    server_.node().least_memory_limit = 1024;
   }
 
 private:
@@ -46,6 +47,8 @@ private:
     case line_event::input_ended: return run(resp::event::input_ended{line});
     case line_event::hung_up: return run(resp::event::hung_up{line});
     case line_event::memory_reported: return run(resp::event::memory_reported{reports});
+    case line_event::limit_set:
+      return static_cast<void>(server_.node().settings.set(std::array<std::string_view, 2>{"maxmemory", bytes}));
     }
   }
 
@@ -65,9 +68,8 @@ private:
   }
 
   [[nodiscard]] resp::system_memory measure_memory() const override {
-    const auto& node = server_.node();
-    return {.resident = static_cast<std::int64_t>(
-                around_.memory != nullptr ? around_.memory->measure(peer_id{node.home.node}, node.stores) : 0)};
+    return around_.memory != nullptr ? around_.memory->measure(peer_id{server_.node().home.node})
+                                     : resp::system_memory{};
   }
 
   gateway_surroundings around_;
@@ -90,9 +92,13 @@ void simulated_nodes::open(peer_id node, const peer_actor& peer, resp::gateway_o
   auto& one = lives_.at(node);
   gateway_surroundings around{&lines_, one.events, std::move(unix_microseconds)};
   if (memory_) {
-    options.settings.emplace_back("maxmemory", std::to_string(simulated_memory::base + simulated_memory::room));
+    options.settings.emplace_back("maxmemory", std::to_string(limit_));
     options.settings.emplace_back(kv::cluster_settings::policy_name, kv::name_of(memory_->policy()));
     around.memory = &*memory_;
+    if (options.shards) { // The FLUSHALL of `memory_story` goes to all shards at once.
+      options.gather.waiting_bytes = resp::gateway_options{}.gather.waiting_bytes;
+      options.gather.unanswered_bytes = resp::gateway_options{}.gather.unanswered_bytes;
+    }
     around.report_memory = [this, node](const resp::memory_report& report) {
       runtime_.after({}, [this, node, report] {
         notify(node, {line_event::memory_reported, 0, {}, memory_->exchange(node, report, runtime_.now())});
@@ -102,6 +108,12 @@ void simulated_nodes::open(peer_id node, const peer_actor& peer, resp::gateway_o
   one.gateway = runtime_.system().spawn<simulated_gateway>(peer, std::move(options), std::move(around));
   runtime_.adopt(caf::actor_cast<caf::strong_actor_ptr>(one.gateway), node);
   one.stores->report_to(one.gateway);
+}
+
+void simulated_nodes::set_limit(std::int64_t bytes) {
+  limit_ = bytes;
+  for (const auto& [node, one] : lives_)
+    notify(node, {line_event::limit_set, 0, std::to_string(bytes)});
 }
 
 void simulated_nodes::close(peer_id node) {

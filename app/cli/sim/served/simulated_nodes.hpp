@@ -19,9 +19,17 @@ namespace troupe::served {
 
 /// What a socket or the health actor would report to the gateway.
 struct line_event {
-  enum kind : std::uint8_t { connected, received, written, input_ended, hung_up, memory_reported } what = connected;
+  enum kind : std::uint8_t {
+    connected,
+    received,
+    written,
+    input_ended,
+    hung_up,
+    memory_reported,
+    limit_set
+  } what = connected;
   std::uint64_t line = 0;
-  std::string bytes = {}; ///< Those that were received, or written.
+  std::string bytes = {}; ///< Those that were received, or written. Or the new limit.
   std::map<peer_id, resp::memory_report> reports = {};
 };
 
@@ -43,6 +51,8 @@ public:
 
   /// Gives each node that starts from now on a memory limit.
   simulated_memory& limit_memory(simulated_memory memory) { return memory_.emplace(std::move(memory)); }
+  /// Changes the limit of all nodes, also for their later lives.
+  void set_limit(std::int64_t bytes);
   /// Makes the stores for a node's next life.
   const resp::node_stores& make_stores(peer_id node, bool is_sharded);
   [[nodiscard]] const resp::node_stores& stores_of(peer_id node) const { return *lives_.at(node).stores; }
@@ -68,6 +78,7 @@ private:
   simulated_lines& lines_;
   std::map<peer_id, life> lives_;
   std::optional<simulated_memory> memory_;
+  std::int64_t limit_ = simulated_memory::limit;
 };
 
 } // namespace troupe::served

@@ -56,8 +56,14 @@ public:
       twin_->set_time_back(at, offset);
   }
 
+  // A leader bounds the cached scripts by its own memory limit. The twins of other nodes could not know that bound.
+  std::unique_ptr<state_machine> fork() override {
+    auto tip = store_->fork();
+    dynamic_cast<kv::store&>(*tip).set_options({});
+    return std::make_unique<store_with_twin>(std::move(tip));
+  }
+
   bool needs_evaluation(std::string_view content) const override { return store_->needs_evaluation(content); }
-  std::unique_ptr<state_machine> fork() override { return std::make_unique<store_with_twin>(store_->fork()); }
   void query(std::string_view content, answer_list& answers) override { store_->query(content, answers); }
   std::unique_ptr<state_view> save() override { return store_->save(); }
   std::optional<std::uint64_t> state_hash() const override { return store_->state_hash(); }

@@ -19,7 +19,7 @@ namespace {
 
 /// Two connections take turns on a key that nobody else uses. Each command waits for the reply to the one before.
 struct watch_round {
-  enum class purpose : std::uint8_t { none, asks_level, may_change, is_judged };
+  enum class purpose : std::uint8_t { none, asks_level, watches, may_change, is_judged };
   struct turn {
     line_id line = 0;
     std::vector<words> commands;
@@ -32,6 +32,8 @@ struct watch_round {
   std::deque<turn> turns;
   bool is_exact = false; ///< The watcher's node had reached the level before WATCH.
   bool is_changed = false;
+  bool is_watching = false; ///< WATCH has its reply.
+  bool is_evicted = false;
 };
 
 class watch_clients final : public redis_clients {
@@ -44,7 +46,17 @@ public:
     round->watcher = cluster_.connect(node);
     round->rival = cluster_.connect(cluster_.any_node());
     plan(*round);
+    rounds_[round->key] = round;
     go_on(round);
+  }
+
+  // While WATCH or EXEC is under way, an eviction may fall on either side of it.
+  void evicted(const std::string& key) override {
+    if (const auto found = rounds_.find(key); found != rounds_.end()) {
+      auto& round = *found->second;
+      round.is_evicted = true;
+      round.is_changed = round.is_changed || (round.is_watching && !round.turns.empty());
+    }
   }
 
 private:
@@ -70,7 +82,7 @@ private:
       add(round.watcher, {"TROUPE", "FINISH-UPGRADE"}, purpose::asks_level);
     if (chance_.chance(50))
       add(round.rival, {"SET", key, "old"});
-    add(round.watcher, {"WATCH", key});
+    add(round.watcher, {"WATCH", key}, purpose::watches);
     const std::vector<words> writes{{"SET", key, "new"}, {"SET", key, "new", "NX"}, {"DEL", key}};
     if (chance_.chance(60))
       add(round.rival, writes[chance_.below(writes.size())], purpose::may_change);
@@ -94,6 +106,7 @@ private:
         note_reply(*round, what, end);
       if (is_answered && !round->turns.empty())
         return cluster_.after(up_to(round->turns.size() == 1 ? 500 : 5), [this, round] { go_on(round); });
+      rounds_.erase(round->key);
       cluster_.hang_up(round->watcher);
       cluster_.hang_up(round->rival);
     };
@@ -104,17 +117,20 @@ private:
     const bool has_failed = end.bytes == "*-1\r\n";
     if (what == purpose::asks_level)
       round.is_exact = end.reply.number >= commands::exact_watch_level;
+    else if (what == purpose::watches)
+      round.is_watching = true;
     else if (what == purpose::may_change)
-      round.is_changed = end.bytes == "+OK\r\n" || end.bytes == ":1\r\n";
+      round.is_changed = round.is_changed || end.bytes == "+OK\r\n" || end.bytes == ":1\r\n";
     else if (what == purpose::is_judged && round.is_changed && !has_failed)
       cluster_.fail("D4: a transaction runs although its watched key " + round.key + " has changed");
-    else if (what == purpose::is_judged && round.is_exact && !round.is_changed && has_failed)
+    else if (what == purpose::is_judged && round.is_exact && !round.is_changed && !round.is_evicted && has_failed)
       cluster_.fail("D9: a transaction fails although its watched key " + round.key + " has not changed");
   }
 
   bool wants_exact_level_;
   std::uint64_t keys_ = 0;
-  std::map<std::size_t, std::string> unpaired_; ///< By their marks.
+  std::map<std::string, std::shared_ptr<watch_round>> rounds_; ///< The open ones, by their keys.
+  std::map<std::size_t, std::string> unpaired_;                ///< By their marks.
 };
 
 } // namespace
