@@ -234,6 +234,15 @@ TEST_CASE("troupe sim --coverage lists rare states, and ends with exit code 1 if
   CHECK(last_line(result.out).starts_with("seeds=1 violations=0 "));
 }
 
+TEST_CASE("troupe sim --pairs counts the runs that two features share, and ends with exit code 1 if two never met") {
+  const auto result = sim({"--seeds", "4", "--hours", "5s", "--faults", "none", "--pairs", "--quiet"});
+  CHECK(result.end.words() == "exit code 1");
+  CHECK(says(result.out, "scripts with sessions\n"));
+  CHECK(says(result.out, "<- never"));
+  CHECK(!says(result.out, "moves"));
+  CHECK(last_line(result.out).starts_with("seeds=4 violations=0 "));
+}
+
 TEST_CASE("troupe sim --bench prints how much faster than real time the stage is, idle and busy") {
   const auto child_seconds = [] {
     rusage usage{};

@@ -148,6 +148,8 @@ void add_what_to_print(std::vector<setting>& table) {
                              &sim_settings::no_shrink));
   table.push_back(sim_toggle(about("coverage", "List how often each rare state was met. Exit code 1 if one never was."),
                              &sim_settings::coverage));
+  table.push_back(sim_toggle(about("pairs", "List how often each pair of features met. Exit code 1 if one never did."),
+                             &sim_settings::pairs));
   table.push_back(sim_toggle(about("quiet", "Print only the last line, and what was broken."), &sim_settings::quiet));
   table.push_back(
       sim_toggle(about("bench", "Measure how much faster than real time it runs: idle, and at 50 operations a second."),

@@ -445,7 +445,7 @@ command lines and programs.
 
 exit codes
   0  nothing was broken
-  1  a promise was broken, or (--coverage) a rare state never met
+  1  a promise was broken, or --coverage or --pairs shows a gap
   2  usage
 
 examples

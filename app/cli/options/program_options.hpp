@@ -162,6 +162,7 @@ struct sim_settings {
   bool tells = false;
   bool no_shrink = false;
   bool coverage = false;
+  bool pairs = false;
   bool quiet = false;
   bool bench = false;
 };

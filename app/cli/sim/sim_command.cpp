@@ -50,6 +50,20 @@ std::size_t print_coverage(const coverage& marks) {
   return never;
 }
 
+/// Returns how many pairs have never met.
+std::size_t print_pairs(const coverage& marks, bool is_sharded) {
+  const auto features = is_sharded ? run_feature_names.size() : static_cast<std::size_t>(run_feature::moves);
+  std::size_t never = 0;
+  for (std::size_t one = 0; one < features; ++one)
+    for (auto other = one + 1; other < features; ++other) {
+      const auto runs = marks.runs_with(one, other);
+      std::printf("%10" PRIu64 "  %s with %s%s\n", runs, run_feature_names.at(one), run_feature_names.at(other),
+                  runs == 0 ? "   <- never" : "");
+      never += runs == 0 ? 1 : 0;
+    }
+  return never;
+}
+
 /// What is wrong with a mutant that is asked for; nothing once it is awake.
 std::optional<std::string> wake(const std::string& mutant) {
 #ifdef TROUPE_MUTANTS
@@ -75,7 +89,8 @@ public:
       play_seed(settings_.seed + i);
     progress_.clear();
     sum_up_failures();
-    const auto never = settings_.coverage ? print_coverage(marks_) : 0;
+    auto never = settings_.coverage ? print_coverage(marks_) : 0;
+    never += settings_.pairs ? print_pairs(marks_, settings_.sharded) : 0;
     if (!settings_.quiet)
       std::printf("%" PRIu64 " operations answered, %" PRIu64 " refused, %" PRIu64
                   " uncertain; %.0f x real time, %.0f messages/s\n",
