@@ -17,7 +17,7 @@ struct known_seed {
 
 inline constexpr std::array known_seeds{
     known_seed{mutant::canary, 19},  known_seed{mutant::E5, 18},      known_seed{mutant::E6, 7},
-    known_seed{mutant::E8, 16},      known_seed{mutant::E13, 6},      known_seed{mutant::E14, 7},
+    known_seed{mutant::E8, 13},      known_seed{mutant::E13, 6},      known_seed{mutant::E14, 7},
     known_seed{mutant::R1, 4},       known_seed{mutant::R3, 32},      known_seed{mutant::R4, 3},
     known_seed{mutant::R5, 7},       known_seed{mutant::R6, 9},       known_seed{mutant::R8, 7},
     known_seed{mutant::R12, 2},      known_seed{mutant::R14, 7},      known_seed{mutant::P3, 30},
@@ -31,7 +31,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::O3, 12},      known_seed{mutant::O3_again, 2}, known_seed{mutant::Z5, 4},
     known_seed{mutant::D1, 4},       known_seed{mutant::D2, 15},      known_seed{mutant::D4, 12},
     known_seed{mutant::D5, 18},      known_seed{mutant::D6, 142},     known_seed{mutant::D7, 70},
-    known_seed{mutant::D8, 2},       known_seed{mutant::D9, 2},       known_seed{mutant::T1, 2},
+    known_seed{mutant::D8, 2},       known_seed{mutant::D9, 4},       known_seed{mutant::T1, 2},
     known_seed{mutant::T2, 16},      known_seed{mutant::F1, 20},      known_seed{mutant::F2, 6},
     known_seed{mutant::W5, 7},       known_seed{mutant::W7, 2},       known_seed{mutant::F3, 16},
     known_seed{mutant::G3, 6},       known_seed{mutant::V5, 7},       known_seed{mutant::V6, 5},
@@ -47,7 +47,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::N21, 10},     known_seed{mutant::N22, 3},      known_seed{mutant::D13, 3},
     known_seed{mutant::D14, 2},      known_seed{mutant::H18, 7},      known_seed{mutant::H32, 5},
     known_seed{mutant::H33, 6},      known_seed{mutant::M1, 2},      known_seed{mutant::N15, 2},
-    known_seed{mutant::N16, 2},      known_seed{mutant::N17, 2},      known_seed{mutant::N18, 2},
+    known_seed{mutant::N16, 2},      known_seed{mutant::N17, 2},      known_seed{mutant::N18, 2},      known_seed{mutant::N20, 2},
 };
 
 } // namespace troupe
