@@ -5,6 +5,7 @@
 #include <caf/all.hpp>
 
 #include <exception>
+#include <string>
 
 namespace troupe {
 
@@ -14,7 +15,7 @@ inline constexpr const char* terminate_setting = "troupe.terminate";
 
 /// Returns the reason with which the actor ends. Call it in the exception's handler.
 inline caf::error handle_escaped_exception(caf::scheduled_actor* self, std::exception_ptr& thrown) {
-  if (caf::get_or(caf::content(self->system().config()), terminate_setting, false))
+  if (caf::get_or(caf::content(self->system().config()), std::string{terminate_setting}, false))
     std::terminate();
   return caf::scheduled_actor::default_exception_handler(self, thrown);
 }

@@ -329,7 +329,7 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
                         reloader& changes) {
   node_system_config config;
   caf::put(config.content, std::string{event_loop::io_setting}, settings.io);
-  caf::put(config.content, terminate_setting, true);
+  caf::put(config.content, std::string{terminate_setting}, true);
   auto files = real_file_system(); // Outlives every actor that writes.
   caf::actor_system system{config};
   auto options = options_of(settings);
