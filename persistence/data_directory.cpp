@@ -3,6 +3,7 @@
 #include "messages/shard_map.hpp"
 #include "messages/mutant.hpp"
 #include "persistence/given_up.hpp"
+#include "persistence/readable_part.hpp"
 #include "persistence/segment.hpp"
 #include "persistence/unused_log.hpp"
 #include "troupe/assert.hpp"
@@ -257,6 +258,8 @@ data_directory::data_directory(file_system& files, std::string path, std::string
     content_.start_ids.resize(std::min(content_.start_ids.size(), start_ids_kept));
   }
   save();
+  if (const auto room = path_ + "/identity.room"; files_.exists(room))
+    unless_full([&] { sync_file(files_, room); });
   take_stock();
 }
 
@@ -345,7 +348,7 @@ std::optional<data_directory::content> data_directory::read_identity(file_system
   const auto identity_path = path + "/identity";
   if (!files.exists(identity_path))
     return std::nullopt;
-  const auto text = read_whole(files, identity_path);
+  const auto text = read_needed(files, identity_path);
   if (says_given_up(text))
     throw storage_error{identity_path,
                         "given up: `troupe recover` has made a new cluster of what is in this directory. Start the node "
@@ -463,11 +466,11 @@ bool data_directory::use_room_set_aside(std::string text) {
     const auto has_room = if_room([&] {
       room->write_at(0, text);
       room->sync_data();
+      files_.rename(path, path_ + "/identity");
     });
     if (!has_room)
       return false;
   }
-  files_.rename(path, path_ + "/identity");
   files_.sync_directory(path_);
   return true;
 }

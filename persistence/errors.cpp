@@ -22,6 +22,10 @@ bool io_error::is_lack_of_room() const {
   return number_ == ENOSPC || number_ == EDQUOT;
 }
 
+bool io_error::is_unreadable() const {
+  return number_ == EIO || number_ == EBADMSG || number_ == EUCLEAN || number_ == ENODATA;
+}
+
 storage_error::storage_error(std::string file, std::optional<std::uint64_t> offset, std::string reason, damage kind,
                              std::optional<lsn_range> records, const std::string& remedy)
     : std::runtime_error{file + (offset ? " at offset " + std::to_string(*offset) : "") + ": "

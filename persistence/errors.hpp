@@ -13,8 +13,7 @@ namespace troupe {
 /// has forgotten votes and entries that the others count on.
 inline const std::string keep_the_directory =
     "Nothing of the log was changed. Keep the directory, and put back what was moved or changed, if anything was; an "
-    "older copy of it is no remedy, for it lacks what was promised since. If the disk is lost, the others go on "
-    "without this member, and `troupe member replace` puts a new one in its place";
+    "older copy of it is no remedy, for it lacks what was promised since";
 
 /// A call of the operating system failed. `what()` reads "cannot sync /a/b: Input/output error".
 class io_error : public std::runtime_error {
@@ -27,6 +26,8 @@ public:
   [[nodiscard]] int number() const { return number_; }
   /// Is the disk, or what the user may have of it, full?
   [[nodiscard]] bool is_lack_of_room() const;
+  /// Returns whether a read failed because the device or the file system has lost the data.
+  [[nodiscard]] bool is_unreadable() const;
 
 private:
   std::string operation_;
@@ -45,6 +46,12 @@ template <class Call>
     return false;
   }
   return true;
+}
+
+/// Like `if_room`, for a call that may be left undone.
+template <class Call>
+void unless_full(Call call) {
+  static_cast<void>(if_room(call));
 }
 
 /// What a `storage_error` says about what lies on the disk.

@@ -22,14 +22,39 @@ void replace_durably(file_system& files, const std::string& path, std::string_vi
     const auto target = files.open(draft, open_mode::create);
     target->write_at(0, bytes);
     target->sync_data();
+    files.rename(draft, path);
   } catch (const io_error& failure) {
     // Half a draft would take what room there is.
-    if (failure.is_lack_of_room() && files.exists(draft))
-      files.remove(draft);
+    if (failure.is_lack_of_room())
+      discard_file(files, draft);
     throw;
   }
-  files.rename(draft, path);
   files.sync_directory(directory_of(path));
+}
+
+bool renew(file_system& files, std::unique_ptr<file>& target, bool has_unreadable_block,
+           const std::function<void()>& replace) {
+  if (!has_unreadable_block && target->is_overwritten_in_place())
+    return false;
+  const auto path = target->path();
+  bool is_replaced = true;
+  if (has_unreadable_block)
+    replace();
+  else
+    is_replaced = if_room(replace);
+  if (!is_replaced) // It may have failed after its rename.
+    files.sync_directory(directory_of(path));
+  target = files.open(path, open_mode::update);
+  return is_replaced;
+}
+
+void sync_file(file_system& files, const std::string& path) {
+  files.open(path, open_mode::read)->sync_data();
+}
+
+void discard_file(file_system& files, const std::string& path) {
+  if (files.exists(path))
+    unless_full([&] { files.remove(path); });
 }
 
 } // namespace troupe

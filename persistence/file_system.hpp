@@ -12,6 +12,7 @@
 #include "persistence/errors.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string>
@@ -103,7 +104,7 @@ public:
   [[nodiscard]] virtual bool exists(const std::string& path) = 0;
 
   /// Makes the directory and those above it that are missing, for their owner only (mode 0700). They are durable when
-  /// this returns.
+  /// this returns. So are those that existed, as far as this user may sync them.
   virtual void make_directories(const std::string& path) = 0;
 
   /// Makes the names in a directory durable.
@@ -123,6 +124,18 @@ public:
 /// Puts `bytes` at `path` in one durable step: whoever looks, after any crash, finds all of the old or all of the new.
 /// Writes `path`.tmp, syncs it, renames it and syncs the directory. If there is no room, nothing is left of that file.
 void replace_durably(file_system& files, const std::string& path, std::string_view bytes);
+
+/// Calls `replace` if `target` cannot be overwritten in place, and then opens its path again. Returns whether it did.
+/// A file that only shares its blocks stays if there is no room. One with an unreadable block must be replaced: the
+/// system reads a block before it writes a part of it.
+[[nodiscard]] bool renew(file_system& files, std::unique_ptr<file>& target, bool has_unreadable_block,
+                         const std::function<void()>& replace);
+
+/// Syncs a file that a start relies on. After `cp` or `rsync`, it may be in the page cache alone.
+void sync_file(file_system& files, const std::string& path);
+
+/// Removes a file that nobody needs, if it exists. It stays if even that needs room.
+void discard_file(file_system& files, const std::string& path);
 
 /// The directory a path is in; "." if it names none.
 [[nodiscard]] std::string directory_of(const std::string& path);

@@ -1,8 +1,8 @@
 #include "persistence/given_up.hpp"
 
 #include "persistence/file_system.hpp"
+#include "persistence/readable_part.hpp"
 
-#include <array>
 #include <string_view>
 
 namespace troupe {
@@ -16,11 +16,7 @@ constexpr std::string_view name = "/identity";
 constexpr std::string_view name_before = "/identity.given-up";
 
 bool is_mark(file_system& files, const std::string& path) {
-  if (!files.exists(path))
-    return false;
-  std::array<char, mark.size()> begin{};
-  const auto size = files.open(path, open_mode::read)->read_at(0, begin);
-  return std::string_view{begin.data(), size} == mark;
+  return files.exists(path) && read_readable(files, path, mark.size()).bytes == mark;
 }
 
 } // namespace
@@ -38,7 +34,7 @@ void give_up(file_system& files, const std::string& data_directory) {
     return;
   const auto identity = data_directory + std::string{name};
   if (files.exists(identity))
-    replace_durably(files, data_directory + std::string{name_before}, read_whole(files, identity));
+    replace_durably(files, data_directory + std::string{name_before}, read_readable(files, identity).bytes);
   replace_durably(files, identity, mark);
 }
 

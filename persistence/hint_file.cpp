@@ -1,6 +1,7 @@
 #include "persistence/hint_file.hpp"
 
 #include "persistence/little_endian.hpp"
+#include "persistence/readable_part.hpp"
 #include "troupe/entry.hpp"
 
 #include <algorithm>
@@ -78,7 +79,7 @@ std::optional<found_hint> find_hint(file_system& files, const std::string& direc
   const auto path = hint_path(directory);
   if (!files.exists(path))
     return std::nullopt;
-  const auto bytes = read_whole(files, path);
+  const auto [bytes, size_bytes, unreadable_at] = read_copies(files, path);
   std::optional<found_hint> newest;
   std::size_t bad = 0;
   for (std::size_t copy = 0; copy < hint_copies; ++copy) {
@@ -94,6 +95,7 @@ std::optional<found_hint> find_hint(file_system& files, const std::string& direc
                             + std::to_string(distance_bytes)
                             + ". Without them a log that lost its end would look whole. " + keep_the_directory};
   newest->bad_copies = bad;
+  newest->has_unreadable_block = unreadable_at.has_value();
   return newest;
 }
 
@@ -118,9 +120,9 @@ void hint_file::note_twice(const log_hint& says) {
 }
 
 void hint_file::write_again(const found_hint& found) {
-  if (!file_->is_overwritten_in_place() && if_room([&] { replace(files_, path_, owner_, found.says, generation_ + 2); })) {
+  if (renew(files_, file_, found.has_unreadable_block,
+            [&] { replace(files_, path_, owner_, found.says, generation_ + 2); })) {
     generation_ += 2;
-    file_ = files_.open(path_, open_mode::update);
     return;
   }
   note(found.says);

@@ -62,6 +62,7 @@ struct found_hint {
   std::uint64_t generation = 0;
   /// Copies that are damaged.
   std::size_t bad_copies = 0;
+  bool has_unreadable_block = false;
 };
 
 [[nodiscard]] std::string hint_path(const std::string& directory);

@@ -1,5 +1,6 @@
 #include "persistence/inspected_files.hpp"
 
+#include "persistence/readable_part.hpp"
 #include "persistence/segment.hpp"
 #include "persistence/snapshot_store.hpp"
 #include "troupe/assert.hpp"
@@ -31,7 +32,7 @@ judged_snapshot judge(file_system& files, const std::string& directory, const sn
     if (error.number() == ENOENT || is_forbidden(error))
       throw;
     judged.what.problem = log_problem{path, std::nullopt, std::nullopt, error.what()};
-    judged.may_be_passed_over = error.number() == EIO;
+    judged.may_be_passed_over = error.is_unreadable();
   }
   return judged;
 }
@@ -65,8 +66,9 @@ std::unique_ptr<file_lock> only_reading::lock(const std::string&) {
 }
 
 std::optional<disk_identity> owner_in(file_system& files, const std::string& path) {
-  std::string bytes(owner_at + disk_identity_bytes, '\0');
-  if (!files.exists(path) || files.open(path, open_mode::read)->read_at(0, bytes) != bytes.size())
+  constexpr auto wanted = owner_at + disk_identity_bytes;
+  const auto bytes = files.exists(path) ? read_readable(files, path, wanted).bytes : "";
+  if (bytes.size() != wanted)
     return std::nullopt;
   return get_identity(bytes.data() + owner_at);
 }

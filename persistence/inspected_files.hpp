@@ -34,7 +34,7 @@ private:
 /// Every header has its owner here.
 inline constexpr std::uint64_t owner_at = 24;
 
-/// Whose a file says it is; nothing if it is too short, or not there.
+/// Whose a file says it is; nothing if it is too short, unreadable, or not there.
 [[nodiscard]] std::optional<disk_identity> owner_in(file_system& files, const std::string& path);
 
 /// The names of the segments in a log's directory, in order. None if it is not there.

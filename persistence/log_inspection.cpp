@@ -1,5 +1,6 @@
 #include "persistence/log_inspection.hpp"
 
+#include "persistence/readable_part.hpp"
 #include "persistence/replica_directory.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/hint_file.hpp"
@@ -85,6 +86,10 @@ private:
                {cut->file, cut->offset, cut->lsn,
                 "a write that a crash cut short, " + std::to_string(cut->bytes)
                     + " bytes, which a start undoes: " + cut->why});
+    if (const auto& skipped = log.report.skipped)
+      complain(log_verdict::torn,
+               {skipped->file(), skipped->offset(), std::nullopt,
+                "damaged, but not needed: a snapshot replaces these records, and a start skips them"});
     if (log.report.healed_hints > 0)
       complain(log_verdict::torn,
                {hint_path(log_), std::nullopt, std::nullopt,
@@ -179,7 +184,7 @@ std::optional<std::pair<std::uint64_t, std::uint32_t>> moment(file_system& files
     const auto hint = owner ? find_hint(files, log, *owner) : std::nullopt;
     if (!hint)
       return std::nullopt;
-    return std::pair{hint->generation, crc32c(read_whole(files, log + "/votes"))};
+    return std::pair{hint->generation, crc32c(read_copies(files, log + "/votes").bytes)};
   } catch (const std::runtime_error&) {
     return std::nullopt;
   }

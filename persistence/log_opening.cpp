@@ -1,4 +1,5 @@
 // How a log is opened and closed. See log_storage.hpp.
+#include "messages/mutant.hpp"
 #include "persistence/log_storage.hpp"
 
 #include "persistence/loss.hpp"
@@ -28,8 +29,7 @@ std::string made(file_system& files, std::string directory, bool must_exist) {
   if (must_exist && (!files.exists(directory) || !has_segments(files, directory)))
     throw storage_error{directory,
                         "missing, though this node has had a log: its votes and what it has acknowledged are gone. "
-                        "Put back the directory itself, never an older copy. If it is lost, `troupe member replace` "
-                        "gives this member a new disk"};
+                        "Put back the directory itself, never an older copy"};
   files.make_directories(directory);
   return directory;
 }
@@ -130,6 +130,8 @@ void log_storage::create() {
   auto segment = supply_.make_first(first);
   if (!segment)
     throw io_error{"make the first segment of the log in", directory_, ENOSPC};
+  if (!TROUPE_MUTANT(P8))
+    files_.sync_directory(directory_);
   enter(first, std::move(segment));
   hint_.emplace(files_, directory_, options_.identity, 2);
 }
@@ -197,10 +199,10 @@ void log_storage::begin_anew() {
 
 /// A crash may have come between a start and the removal of what it had no use for. Unless they are all there is.
 void log_storage::tidy_snapshots() {
-  for (const auto& [group, oldest] : std::exchange(outdated_, {}))
-    snapshots_.remove_below(group, oldest);
   for (auto& name : snapshots_.open())
     report_.removed.push_back("snapshots/" + std::move(name));
+  for (const auto& each : std::exchange(outdated_, {}))
+    unless_full([&] { snapshots_.remove_below(each.first, each.second); });
 }
 
 } // namespace troupe

@@ -27,6 +27,11 @@ bool lacks_a_sector(std::string_view bytes, std::uint64_t offset) {
   return false;
 }
 
+record_place place_of(const record_header& header, const log_end& at) {
+  return {header.first, at.segment.number, static_cast<std::uint32_t>(at.offset / record_alignment),
+          header.payload_bytes, header.count};
+}
+
 std::string unreadable_words(std::uint64_t from) {
   return "the device cannot read it from offset " + std::to_string(from) + " on";
 }
@@ -155,6 +160,7 @@ std::optional<bad_record> log_reader::walk(const std::string& path, readable_fil
       return look_behind(segment);
     if (auto bad = take(path, segment, *found))
       return bad;
+    skipped_.note_good(found->header);
     const auto size = record_bytes(found->header.payload_bytes);
     const auto offset = std::exchange(end.offset, end.offset + size);
     end.chain = found->checksum;
@@ -223,9 +229,7 @@ std::optional<bad_record> log_reader::take_entries(const std::string& path, std:
                             + std::to_string(header.term.value()) + " in group " + std::to_string(header.group.value())
                             + ", whose log ends at index " + std::to_string(group.last().value()) + " of term "
                             + std::to_string(group.last_term().value()) + ": the log has a hole"};
-  group.append({header.first, end.segment.number, static_cast<std::uint32_t>(end.offset / record_alignment),
-                header.payload_bytes, header.count},
-               header.term);
+  group.append(place_of(header, end), header.term);
   return std::nullopt;
 }
 
@@ -290,7 +294,7 @@ std::optional<torn_tail> log_reader::judge(const std::string& path, readable_fil
                         + path_of(end.segment.number + 1) + " would not be there",
                     lost);
   }
-  for (auto at = bad.offset + record_alignment;; at += record_alignment) {
+  for (auto at = bad.offset + record_alignment; !log_.report.skipped || number > durable_; at += record_alignment) {
     const auto head = segment.at(at, record_header_bytes);
     if (head.size() < record_header_bytes)
       break;
@@ -365,22 +369,89 @@ std::uint64_t log_reader::count_good() {
   return log_.report.records;
 }
 
-recovered_log log_reader::read() {
-  const auto numbers = find_segments();
-  for (const auto number : numbers) {
-    const auto path = path_of(number);
-    readable_file segment{files_, path};
+/// Reads on after damage. `read` decides at the end whether what was skipped is needed.
+void log_reader::read_segment(std::uint32_t number, std::uint32_t last) {
+  const auto path = path_of(number);
+  readable_file segment{files_, path};
+  const auto header = find_header(number, path, segment.front(segment_header_bytes));
+  try {
     enter_segment(number, path, segment);
-    if (const auto bad = walk(path, segment))
-      log_.report.cut = judge(path, segment, *bad, numbers.back());
+  } catch (const storage_error& damaged) {
+    note_skipped(damaged);
+    const auto next_lsn = log_.end ? log_.end->next_lsn : 1;
+    if (header && header->first_lsn <= next_lsn)
+      throw;
+    enter(header.value_or(segment_header{owner_, number, segment.size_bytes(), salt_of(owner_, number), next_lsn}));
+    if (!skip_to_record(segment, segment_header_bytes))
+      return;
   }
+  while (const auto bad = walk(path, segment))
+    try {
+      log_.report.cut = judge(path, segment, *bad, last);
+      return;
+    } catch (const storage_error& damaged) {
+      note_skipped(damaged);
+      if (!damaged.records() || damaged.kind() != damage::corrupt)
+        throw;
+      if ((bad->is_misplaced || !skip_entries(segment)) && !skip_to_record(segment, bad->offset + record_alignment))
+        return;
+    }
+}
+
+void log_reader::note_skipped(const storage_error& damaged) {
+  if (!log_.report.skipped)
+    log_.report.skipped = damaged;
+}
+
+/// Skips the bad record at the end, if its header is good and names entries that continue their log.
+bool log_reader::skip_entries(readable_file& segment) {
+  auto& end = *log_.end;
+  const auto found = decode_header(segment.at(end.offset, record_header_bytes), end.segment.salt);
+  if (!found || found->header.type != record_type::entries || found->header.count == 0
+      || !group(found->header.group).continues_with(found->header.first, found->header.term))
+    return false;
+  const auto& header = found->header;
+  group(header.group).append(place_of(header, end), header.term);
+  skipped_.note_bad_entries(header);
+  end = {end.segment, end.offset + record_bytes(header.payload_bytes), end.next_lsn + 1, found->checksum};
+  log_.unproven = {end.offset, {}};
+  segment.resume_at(end.offset);
+  return true;
+}
+
+/// Forgets all entries so far, and finds the next good header. Returns false if the segment has none.
+bool log_reader::skip_to_record(readable_file& segment, std::uint64_t from) {
+  auto& end = *log_.end;
+  log_.groups.clear();
+  is_partial_ = true;
+  skipped_.note_gap();
+  for (auto at = from; at < segment.size_bytes(); at += record_alignment) {
+    segment.resume_at(at);
+    const auto found = decode_header(segment.at(at, record_header_bytes), end.segment.salt);
+    if (found && found->header.lsn >= end.next_lsn) {
+      end = {end.segment, at, found->header.lsn, found->header.chain};
+      log_.unproven = {at, {}};
+      return true;
+    }
+  }
+  return false;
+}
+
+recovered_log log_reader::read() try {
+  const auto numbers = find_segments();
+  for (const auto number : numbers)
+    read_segment(number, numbers.back());
   if (!log_.end)
     return std::move(log_);
   const auto last = path_of(log_.end->segment.number);
   require_whole(last);
+  if (log_.report.skipped && (log_.groups.empty() || !skipped_.cover(files_, directory_, owner_, log_)))
+    throw *log_.report.skipped;
   require_beginnings(path_of(numbers.front()));
   log_.report.healed_hints = log_.hint->bad_copies;
   return std::move(log_);
+} catch (const storage_error& later) {
+  throw log_.report.skipped.value_or(later);
 }
 
 /// Throws unless each group's log begins somewhere. `path` is the first segment.

@@ -5,6 +5,7 @@
 
 #include "persistence/readable_part.hpp"
 #include "persistence/recovery.hpp"
+#include "persistence/skipped_damage.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -42,6 +43,10 @@ public:
 
 private:
   [[nodiscard]] std::vector<std::uint32_t> find_segments();
+  void read_segment(std::uint32_t number, std::uint32_t last);
+  void note_skipped(const storage_error& damaged);
+  [[nodiscard]] bool skip_entries(readable_file& segment);
+  [[nodiscard]] bool skip_to_record(readable_file& segment, std::uint64_t from);
   void enter_segment(std::uint32_t number, const std::string& path, readable_file& segment);
   [[nodiscard]] std::optional<segment_header> find_header(std::uint32_t number, const std::string& path,
                                                           const readable_part& part) const;
@@ -74,6 +79,7 @@ private:
   std::string directory_;
   disk_identity owner_;
   recovered_log log_;
+  skipped_damage skipped_;
   /// The log had records before the first that is there.
   bool is_partial_ = false;
   /// D: the highest lsn that is known to have been durable.

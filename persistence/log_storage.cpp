@@ -5,6 +5,7 @@
 #include "troupe/assert.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <limits>
 #include <utility>
 
@@ -233,6 +234,9 @@ bool log_storage::sync_segment() {
 /// Has the hint know the segment that the log goes on in. False if there is no room.
 bool log_storage::note_segment() {
   is_segment_unnoted_ = !if_room([this] {
+    if (!TROUPE_MUTANT(P8))
+      files_.sync_directory(directory_);
+    is_segment_unnoted_ = false;
     hint_->note_twice(hint());
     hint_->sync();
   });
@@ -264,7 +268,8 @@ void log_storage::enter(const segment_header& header, std::unique_ptr<file> segm
 }
 
 log_hint log_storage::hint() const {
-  return {tail_.synced_upto(), segments_.begin()->first, tail_.segment().number, cut_for_};
+  const auto last = tail_.segment().number - (is_segment_unnoted_ ? 1 : 0); // Its name may not be durable.
+  return {tail_.synced_upto(), segments_.begin()->first, last, cut_for_};
 }
 
 read_plan log_storage::plan_read(const log_range& range) {
@@ -300,20 +305,21 @@ std::optional<chore> log_storage::next_chore() {
   if (chore_running_ || failed_)
     return std::nullopt;
   auto next = retire_prefix();
-  // Old snapshots go with the same chore: under load there are always segments to retire.
-  if (!removals_.empty())
-    next = [removals = std::exchange(removals_, {}), retire = std::move(next)] {
-      for (const auto& remove : removals)
-        remove();
-      if (retire)
-        (*retire)();
-    };
+  if (!next && !removals_.empty())
+    next = [] {};
   if (!next && hint_->unsynced() >= hint_sync_every)
     next = hint_->plan_sync();
   if (!next)
     next = supply_.next_chore(tail_.end().offset, is_full());
   if (!next && is_holding())
     next = [] {}; // There is room again for the usual, and what is held is larger: its end is the time to try.
+  // Old snapshots go with any chore: under load there are always segments to retire.
+  std::ranges::move(std::exchange(removals_, {}), std::back_inserter(*removals_under_way_));
+  if (next && !removals_under_way_->empty())
+    next = [removals = removals_under_way_, other = std::move(*next)] {
+      std::erase_if(*removals, [](const chore& remove) { return if_room(remove); });
+      other();
+    };
   chore_running_ = next.has_value();
   return next;
 }
@@ -368,14 +374,11 @@ std::optional<chore> log_storage::retire_prefix() {
   may_retire_ = false;
   leaving_ = std::make_shared<leaving_segments>(leaving_segments{leaving_ ? leaving_->first : first, false});
   return [note = hint_->plan_sync(), retire = supply_.retire(leaving_->first, needed), leaving = leaving_] {
-    if (!note())
-      return;
-    retire();
-    leaving->are_gone = true;
+    leaving->are_gone = note() && if_room(retire);
   };
 }
 
-/// The names of segments that have left the log stay where the hint's sync found no room: they are tried again with
+/// The names of segments that have left the log stay where a call found no room: they are tried again with
 /// those that leave next, and on a full disk whenever room is looked for.
 void log_storage::look_after_leaving() {
   if (leaving_ && leaving_->are_gone)

@@ -190,6 +190,8 @@ private:
   std::unordered_map<group_id, log_index> outdated_;
   /// Work that may be done now, since what it rests on is durable.
   std::deque<chore> removals_;
+  /// The running chore owns these. It leaves those that found no room to the next chore.
+  std::shared_ptr<std::vector<chore>> removals_under_way_ = std::make_shared<std::vector<chore>>();
   bool chore_running_ = false;
   bool failed_ = false;
 };

@@ -20,7 +20,7 @@ std::optional<std::size_t> read_if_readable(file& source, std::uint64_t offset, 
   try {
     return source.read_at(offset, into);
   } catch (const io_error& failure) {
-    if (failure.number() != EIO)
+    if (!failure.is_unreadable())
       throw;
     return std::nullopt;
   }
@@ -47,6 +47,28 @@ readable_part read_readable(file_system& files, const std::string& path, std::ui
   return part;
 }
 
+readable_part read_copies(file_system& files, const std::string& path) {
+  auto part = read_readable(files, path);
+  if (!part.unreadable_at)
+    return part;
+  part.bytes.resize(part.size_bytes);
+  const auto source = files.open(path, open_mode::read);
+  for (auto at = *part.unreadable_at + block_bytes; at < part.size_bytes; at += block_bytes) {
+    const auto block = std::span{part.bytes}.subspan(at, std::min(block_bytes, part.size_bytes - at));
+    if (!read_if_readable(*source, at, block))
+      std::ranges::fill(block, '\0');
+  }
+  return part;
+}
+
+std::string read_needed(file_system& files, const std::string& path) {
+  auto part = read_readable(files, path);
+  if (part.unreadable_at)
+    throw storage_error{path, part.unreadable_at, "damaged: the device cannot read it", damage::corrupt, {},
+                        keep_the_directory};
+  return std::move(part.bytes);
+}
+
 bool is_zero(std::string_view bytes) {
   // Each byte equals its neighbour: as quick as memcmp, and whole segments are asked about.
   return bytes.empty() || (bytes[0] == '\0' && std::memcmp(bytes.data(), bytes.data() + 1, bytes.size() - 1) == 0);
@@ -63,6 +85,11 @@ std::string_view readable_file::at(std::uint64_t offset, std::uint64_t bytes) {
     load(offset, end);
   const auto loaded = std::string_view{buffer_}.substr(0, loaded_bytes_);
   return loaded.substr(std::min(offset - loaded_at_, loaded_bytes_), end - offset);
+}
+
+void readable_file::resume_at(std::uint64_t offset) {
+  if (unreadable_at_ && offset >= *unreadable_at_ + block_bytes)
+    unreadable_at_.reset();
 }
 
 /// Loads whole blocks, so that a bad one is bad whichever part of it is asked for. What is there already is kept: a

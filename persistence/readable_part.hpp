@@ -27,6 +27,13 @@ struct readable_part {
 [[nodiscard]] readable_part read_readable(file_system& files, const std::string& path,
                                           std::uint64_t most_bytes = ~std::uint64_t{0});
 
+/// Reads a file that holds its content twice. Unreadable blocks become zeros, which match no checksum.
+/// So `bytes` has the file's size, also with `unreadable_at`.
+[[nodiscard]] readable_part read_copies(file_system& files, const std::string& path);
+
+/// Reads a file that is needed whole. Throws `storage_error` if the device cannot read it.
+[[nodiscard]] std::string read_needed(file_system& files, const std::string& path);
+
 /// Is there no byte but 0?
 [[nodiscard]] bool is_zero(std::string_view bytes);
 
@@ -43,6 +50,9 @@ public:
   /// So many bytes from `offset` on; fewer only where what can be read ends. They stay until the next call of any
   /// member that is not const.
   [[nodiscard]] std::string_view at(std::uint64_t offset, std::uint64_t bytes);
+
+  /// Forgets an unreadable block that ends at or before `offset`, so that reading can resume there.
+  void resume_at(std::uint64_t offset);
 
   /// A copy of its first bytes, and what is known of the rest.
   [[nodiscard]] readable_part front(std::uint64_t bytes) {

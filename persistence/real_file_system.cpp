@@ -154,6 +154,18 @@ void shrink_in_steps(const descriptor& handle, off_t size, off_t most_steps) {
   }
 }
 
+/// Makes the name of a directory durable, and the names above it on the same file system.
+void sync_ancestors(std::string path) {
+  struct stat below {};
+  struct stat above {};
+  while (::stat(path.c_str(), &below) == 0 && ::stat((path += "/..").c_str(), &above) == 0
+         && above.st_dev == below.st_dev && above.st_ino != below.st_ino) {
+    const descriptor handle{::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
+    if (handle.number() >= 0 && ::fsync(handle.number()) != 0 && errno != EINVAL && errno != EROFS)
+      throw io_error{"sync directory", path, errno};
+  }
+}
+
 class real_file final : public file {
 public:
   real_file(std::string path, descriptor handle) : path_{std::move(path)}, handle_{std::move(handle)} {}
@@ -313,7 +325,7 @@ public:
 
   void make_directories(const std::string& path) override {
     if (path.empty() || exists(path))
-      return;
+      return sync_ancestors(path);
     const auto above = directory_of(path);
     make_directories(above);
     if (::mkdir(path.c_str(), S_IRWXU) != 0 && errno != EEXIST)
@@ -336,9 +348,9 @@ public:
     }
     const auto holder = std::to_string(::getpid()) + "\n";
     const std::string_view parts[] = {holder};
-    if (::ftruncate(handle.number(), 0) != 0)
-      throw io_error{"truncate", path, errno};
     try {
+      if (::ftruncate(handle.number(), 0) != 0)
+        throw io_error{"truncate", path, errno};
       write_whole(handle, path, 0, parts);
     } catch (const io_error& failure) {
       if (!failure.is_lack_of_room()) // Only a courtesy to whoever finds the file locked.

@@ -39,6 +39,9 @@ void undo_torn_write(file_system& files, const std::string& directory, const rec
 }
 
 void make_durable(file_system& files, const std::string& directory, const recovered_log& log) {
+  for (const auto& [number, salt] : log.salts)
+    if (number != log.end->segment.number)
+      sync_file(files, directory + "/" + segment_name(number));
   const auto segment = files.open(directory + "/" + segment_name(log.end->segment.number), open_mode::update);
   if (!log.unproven.bytes.empty())
     segment->write_at(log.unproven.offset, log.unproven.bytes);
@@ -48,8 +51,7 @@ void make_durable(file_system& files, const std::string& directory, const recove
 
 void remove_leftovers(file_system& files, const std::string& directory, const recovery_report& report) {
   for (const auto& name : report.removed)
-    if (const auto path = directory + "/" + name; files.exists(path)) // It may have been made anew, and finished.
-      files.remove(path);
+    discard_file(files, directory + "/" + name); // It may have been made anew, and finished.
 }
 
 void require_remembered_terms(const std::string& directory, const std::unordered_map<group_id, group_log>& groups,

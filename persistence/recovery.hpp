@@ -71,6 +71,8 @@ struct recovery_report {
   std::uint64_t bytes = 0;
   std::optional<torn_tail> cut;
   std::optional<lost_tail> lost;
+  /// The first damage that was skipped, because a snapshot replaces it.
+  std::optional<storage_error> skipped;
   /// For a loss: groups whose log begins anew, and behind which index; 0: it is new.
   std::map<group_id, log_index> begun_anew;
   /// Files to be removed: unfinished, or out of the log.
@@ -111,7 +113,8 @@ struct recovered_log {
 ///
 /// A log that ends cleanly below D is CORRUPT, too; so are a segment that is missing, has another size than its header
 /// says or is not what its name says, and a missing hint. CORRUPT and SUSPECT are a `storage_error` that names the
-/// file, the offset and the records concerned, by their lsn.
+/// file, the offset and the records concerned, by their lsn. But CORRUPT records that a snapshot replaces are skipped
+/// (skipped_damage.hpp).
 ///
 /// What this cannot see, because nothing durable speaks of it: a whole sector of zeros, or zeros up to the end, in what
 /// was synced after the hint was synced last. That is at most some milliseconds of work, or 64 syncs, and only if the
@@ -134,8 +137,8 @@ struct recovered_log {
 /// The log has a segment, and `hint` is its hint, written again.
 void undo_torn_write(file_system& files, const std::string& directory, const recovered_log& log, hint_file& hint);
 
-/// Makes durable what was read: writes the unproven records again, and syncs them and the names. A process that ended
-/// leaves writes in the machine's memory that look like any other.
+/// Makes durable what was read: writes the unproven records again, and syncs all segments and names. A process that
+/// ended leaves writes in the machine's memory that look like any other.
 void make_durable(file_system& files, const std::string& directory, const recovered_log& log);
 
 /// Removes files that an earlier process left unfinished, or that had left the log.

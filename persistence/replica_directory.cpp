@@ -2,6 +2,7 @@
 
 #include "messages/shard_map.hpp"
 #include "messages/wire.hpp"
+#include "persistence/readable_part.hpp"
 
 #include <algorithm>
 
@@ -34,6 +35,7 @@ replica_directory::replica_directory(file_system& files, const std::string& data
     save({});
   }
   list_ = read_list(files, data_directory);
+  sync_file(files, replica_list_path(data_directory));
   files.sync_directory(groups); // A killed node may have renamed the list, and not synced that.
   for (const auto& name : files.list(groups)) {
     const auto is_it = [&](const auto& each) { return std::to_string(each.first.value()) == name; };
@@ -46,7 +48,7 @@ replica_list replica_directory::read_list(file_system& files, const std::string&
   const auto path = replica_list_path(data_directory);
   if (!files.exists(path))
     throw storage_error{path, "is missing", damage::corrupt, {}, keep_the_directory};
-  const auto whole = read_whole(files, path);
+  const auto whole = read_needed(files, path);
   const auto bytes = std::string_view{whole}.substr(0, whole.size() - std::min(whole.size(), sizeof(std::uint32_t)));
   if (bytes.empty() || wire_reader{std::string_view{whole}.substr(bytes.size())}.take<std::uint32_t>() != crc32c(bytes))
     throw storage_error{path, "has a wrong checksum", damage::corrupt, {}, keep_the_directory};
@@ -95,8 +97,19 @@ std::shared_ptr<storage> replica_directory::create(group_id group, const std::ve
 void replica_directory::remove(group_id group) {
   auto next = list_;
   next.replicas.erase(group);
+  const auto path = path_of(data_directory_, group);
+  // The new list needs room. A listed replica does without these two files.
+  discard_file(files_, spare_path(path));
+  discard_file(files_, reserve_path(path));
+  unless_full([&] { files_.sync_directory(path); });
   save(std::move(next));
-  remove_files(path_of(data_directory_, group));
+  unlisted_.push_back(group);
+  finish_removals();
+}
+
+void replica_directory::finish_removals() {
+  for (; !unlisted_.empty(); unlisted_.pop_back())
+    remove_files(path_of(data_directory_, unlisted_.back()));
 }
 
 void replica_directory::save(replica_list next) {

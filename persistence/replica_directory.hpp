@@ -40,6 +40,8 @@ public:
   [[nodiscard]] std::shared_ptr<storage> create(group_id group, const std::vector<group_member>& members);
   /// Unlists a replica, and then removes its files. Its storage must be closed.
   void remove(group_id group);
+  /// Removes the files that `remove` has left for lack of room.
+  void finish_removals();
 
   /// Reads the list, and changes nothing.
   [[nodiscard]] static replica_list read_list(file_system& files, const std::string& data_directory);
@@ -55,6 +57,7 @@ private:
   log_options log_;
   storage_maker make_;
   replica_list list_;
+  std::vector<group_id> unlisted_; ///< Their files are still there.
 };
 
 } // namespace troupe

@@ -1,6 +1,5 @@
 #include "persistence/segment.hpp"
 
-#include "messages/mutant.hpp"
 #include "persistence/little_endian.hpp"
 #include "persistence/readable_part.hpp"
 #include "persistence/zero_file.hpp"
@@ -144,13 +143,14 @@ bool holds_only_zeros(file_system& files, const std::string& path) {
 std::unique_ptr<file> make_segment(file_system& files, const std::string& directory, const segment_header& header,
                                    segment_source source) {
   const auto name = directory + "/" + segment_name(header.number);
+  auto draft = name + ".tmp";
   const auto put_header = [&](file& target) {
     return if_room([&] {
       target.write_at(0, encode_segment_header(header));
       target.sync_data();
+      files.rename(draft, name);
     });
   };
-  auto draft = name + ".tmp";
   switch (source) {
   case segment_source::prewritten:
     if (!make_draft(files, draft, header.size_bytes, [&](file& target) {
@@ -167,14 +167,11 @@ std::unique_ptr<file> make_segment(file_system& files, const std::string& direct
     // Known by its name only: under any crash it is either still what it was, or a segment with a header.
     draft = source == segment_source::spare ? spare_path(directory) : reserve_path(directory);
     if (!put_header(*files.open(draft, open_mode::update))) {
-      files.remove(draft); // Shared with a copy: it is no room that was set aside.
+      discard_file(files, draft); // It is shared with a copy, or the directory needs its room for the new name.
       return nullptr;
     }
     break;
   }
-  files.rename(draft, name);
-  if (!TROUPE_MUTANT(P8))
-    files.sync_directory(directory);
   return files.open(name, open_mode::update);
 }
 

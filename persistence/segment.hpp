@@ -29,7 +29,7 @@
 ///
 ///     spare        the next segment: zeros, but for 512 bytes at the beginning that do not count
 ///     reserve      the same; becomes a segment only when the disk is full
-///     retired-N    was segment N; being overwritten with zeros, or removed
+///     retired-N    was segment N; being overwritten with zeros
 ///     damaged-N-*  cut off for loss N, and set aside (loss.hpp)
 ///     *.tmp        unfinished
 #pragma once
@@ -134,8 +134,8 @@ enum class segment_source {
   reserve,    ///< Likewise.
 };
 
-/// Makes a segment and returns it open for writing, its header and name durable; nothing, and nothing has changed, if
-/// there is no room for it.
+/// Makes a segment and returns it open for writing. Its header is durable; the caller syncs its name. Returns null if
+/// there is no room for it. A spare or reserve that was tried is then gone.
 [[nodiscard]] std::unique_ptr<file> make_segment(file_system& files, const std::string& directory,
                                                  const segment_header& header, segment_source source);
 

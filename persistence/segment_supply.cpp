@@ -29,7 +29,7 @@ bool finds(file_system& files, const std::string& path, std::uint64_t size_bytes
     return false;
   if (files.open(path, open_mode::read)->size() == size_bytes)
     return true;
-  files.remove(path);
+  discard_file(files, path);
   return false;
 }
 
@@ -38,9 +38,11 @@ bool finds(file_system& files, const std::string& path, std::uint64_t size_bytes
 /// power loss during a rename, it may be a segment in use.
 bool provide_zeros(file_system& files, const std::string& path, std::uint64_t size_bytes) {
   if (files.exists(path)) {
-    if (files.open(path, open_mode::read)->is_overwritten_in_place() && holds_only_zeros(files, path))
+    const auto found = [&] { return files.open(path, open_mode::read); };
+    if (found()->size() == size_bytes && found()->is_overwritten_in_place() && holds_only_zeros(files, path)
+        && if_room([&] { sync_file(files, path); }))
       return true;
-    files.remove(path);
+    discard_file(files, path);
   }
   return prepare_zeros(files, path, size_bytes);
 }
@@ -63,8 +65,7 @@ void segment_supply::take_stock() {
       throw;
     lacks_room_ = true;
   }
-  if (files_.exists(draft))
-    files_.remove(draft);
+  discard_file(files_, draft);
 }
 
 std::unique_ptr<file> segment_supply::make_first(const segment_header& header) {
@@ -75,7 +76,8 @@ std::unique_ptr<file> segment_supply::make_next(const segment_header& header) {
   const auto is_usual = header.size_bytes == segment_bytes_;
   if (is_usual && has_spare_) {
     has_spare_ = false;
-    return make_segment(files_, directory_, header, segment_source::spare);
+    if (auto made = make_segment(files_, directory_, header, segment_source::spare))
+      return made;
   }
   // Without a spare there is no time to write zeros: those who wait for this write would wait for them.
   if (auto made = make_segment(files_, directory_, header, segment_source::allocated))
@@ -97,8 +99,8 @@ bool segment_supply::give_up_reserve() {
   if (!std::exchange(has_reserve_, false) || !files_.exists(reserve_path(directory_)))
     return false;
   lacks_room_ = true;
-  files_.remove(reserve_path(directory_));
-  files_.sync_directory(directory_);
+  discard_file(files_, reserve_path(directory_));
+  unless_full([this] { files_.sync_directory(directory_); });
   return true;
 }
 
@@ -162,24 +164,28 @@ chore segment_supply::retire(std::uint32_t first, std::uint32_t behind) {
   return [&files = files_, directory = directory_, first, behind, size_bytes = segment_bytes_,
           wants_spare = !has_spare_ && !unfinished_spare_ && (prewrite_ || lacks_room_), wants_reserve = !has_reserve_,
           in_steps = may_take_steps(), made = under_way_] {
-    const auto retired = [&](std::uint32_t number) { return directory + "/" + retired_name(number); };
-    for (auto number = first; number < behind; ++number)
-      files.rename(directory + "/" + segment_name(number), retired(number));
-    files.sync_directory(directory);
     std::vector<std::string> unused;
     for (auto number = first; number < behind; ++number) {
-      const auto is_usual = files.open(retired(number), open_mode::read)->size() == size_bytes;
-      const auto reuse_as = [&](const std::string& path) {
-        return zero_file::reuse(files, retired(number), path, size_bytes);
-      };
-      if (is_usual && wants_reserve && !made->reserve)
-        made->reserve = reuse_as(reserve_path(directory))->finish();
-      else if (!is_usual || !wants_spare || made->spare || made->unfinished_spare)
-        unused.push_back(retired(number));
+      const auto segment = directory + "/" + segment_name(number);
+      const auto retired = directory + "/" + retired_name(number);
+      if (!files.exists(segment)) // An earlier try came so far.
+        continue;
+      const bool is_for_reserve = wants_reserve && !made->reserve;
+      const bool is_wanted = is_for_reserve || (wants_spare && !made->spare && !made->unfinished_spare);
+      if (!is_wanted || files.open(segment, open_mode::read)->size() != size_bytes
+          || !if_room([&] { files.rename(segment, retired); })) {
+        unused.push_back(segment);
+        continue;
+      }
+      unless_full([&] { files.sync_directory(directory); }); // A start removes it under either name.
+      auto zeros = zero_file::reuse(files, retired, is_for_reserve ? reserve_path(directory) : spare_path(directory),
+                                    size_bytes);
+      if (is_for_reserve)
+        made->reserve = zeros->finish();
       else if (in_steps)
-        made->unfinished_spare = reuse_as(spare_path(directory));
+        made->unfinished_spare = std::move(zeros);
       else
-        made->spare = reuse_as(spare_path(directory))->finish();
+        made->spare = zeros->finish();
     }
     files.remove_in_steps(unused);
   };

@@ -49,6 +49,7 @@ public:
 
   /// A chore that takes segments [`first`, `behind`) out of the log, each atomically. It reuses them for a missing
   /// spare or reserve, or removes them. It may be interrupted at any point, so the log must need none of them.
+  /// After an `io_error` for lack of room, the same segments may be retired again.
   [[nodiscard]] chore retire(std::uint32_t first, std::uint32_t behind);
 
   /// The chore that was given out is done.

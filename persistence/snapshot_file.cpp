@@ -93,8 +93,8 @@ public:
       files_.rename(draft_, path_);
     });
     file_.reset();
-    // Not among what may be tried again: after a failed sync nobody knows what the directory holds.
-    files_.sync_directory(directory_of(path_));
+    // If this fails, the snapshot is whole under its name or gone, as after a crash. Nobody relies on it.
+    attempt([this] { files_.sync_directory(directory_of(path_)); });
   }
 
 private:

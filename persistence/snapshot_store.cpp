@@ -83,11 +83,15 @@ const std::map<group_id, found_snapshots>& snapshot_store::read_all() {
 }
 
 std::vector<std::string> snapshot_store::open() {
-  files_.make_directories(directory_);
+  if (!files_.exists(directory_))
+    files_.make_directories(directory_);
+  for (const auto& [group, found] : read_before_)
+    for (const auto& each : found.whole)
+      sync_file(files_, directory_ + "/" + to_file_name({group, each.at}));
   std::vector<std::string> removed;
   for (const auto& name : files_.list(directory_))
     if (name.ends_with(draft_suffix) && name.find(draft_infix) != name.npos) {
-      files_.remove(directory_ + "/" + name);
+      discard_file(files_, directory_ + "/" + name);
       removed.push_back(name);
     }
   files_.sync_directory(directory_);
@@ -109,7 +113,7 @@ found_snapshots snapshot_store::read(group_id group) const {
       found.damaged.push_back({group, path, damage.offset().value_or(0), damage.why()});
     } catch (const io_error& error) {
       // What a device cannot read back is damage like any other.
-      if (error.number() != EIO)
+      if (!error.is_unreadable())
         throw;
       found.damaged.push_back({group, path, 0, error.what()});
     }

@@ -2,6 +2,7 @@
 
 #include "messages/mutant.hpp"
 #include "persistence/little_endian.hpp"
+#include "persistence/readable_part.hpp"
 #include "troupe/assert.hpp"
 #include "troupe/entry.hpp"
 
@@ -195,7 +196,7 @@ std::size_t vote_file::heal() {
 }
 
 void vote_file::write_again() {
-  if (!file_->is_overwritten_in_place() && if_room([this] { create(capacity_); }))
+  if (renew(files_, file_, has_unreadable_block_, [this] { create(capacity_); }))
     return;
   static_cast<void>(heal());
   sync(); // Of every vote there are two good copies before either is written over.
@@ -255,7 +256,10 @@ void vote_file::create(std::size_t capacity) {
 }
 
 void vote_file::read() {
-  const auto bytes = read_whole(files_, path());
+  const auto [bytes, size_bytes, unreadable_at] = read_copies(files_, path());
+  has_unreadable_block_ = unreadable_at.has_value();
+  if (unreadable_at == 0)
+    throw storage_error{path(), 0, "damaged: the device cannot read the header"};
   if (bytes.size() < header_bytes || !bytes.starts_with(vote_magic)
       || !is_sealed(std::string_view{bytes}.substr(0, vote_sector_bytes)))
     throw storage_error{path(), 0, "damaged: the header does not match its checksum"};

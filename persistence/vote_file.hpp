@@ -123,6 +123,7 @@ private:
   std::vector<std::uint32_t> holes_;
   std::vector<std::uint32_t> changed_;
   bool unsynced_ = false;
+  bool has_unreadable_block_ = false; ///< When it was read.
   /// Copies to heal: where, and what should be there. None of a slot that was written since.
   std::vector<std::pair<std::uint64_t, std::string>> stale_;
 };

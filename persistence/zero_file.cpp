@@ -46,8 +46,7 @@ std::unique_ptr<file> create_draft(file_system& files, const std::string& draft,
 
 void discard_draft(file_system& files, const std::string& draft, std::unique_ptr<file> target) {
   target.reset(); // First: an open file keeps its room.
-  if (files.exists(draft))
-    files.remove(draft);
+  discard_file(files, draft);
 }
 
 zero_file::zero_file(file_system& files, std::string draft, std::string path, std::uint64_t size_bytes)
@@ -71,7 +70,8 @@ zero_file::state zero_file::advance(std::uint64_t bytes) {
   const auto parts = (bytes + file::write_back_bytes - 1) / file::write_back_bytes;
   const auto behind = std::min(size_bytes_, zeroed_bytes_ + parts * file::write_back_bytes);
   // Even a reused file can lack room, where the file system overwrites nothing in place.
-  if (!write_zeros(*target_, zeroed_bytes_, behind, size_bytes_)) {
+  if (!write_zeros(*target_, zeroed_bytes_, behind, size_bytes_)
+      || (behind == size_bytes_ && !if_room([this] { files_.rename(draft_, path_); }))) {
     discard_draft(files_, draft_, std::move(target_));
     return state::no_room;
   }
@@ -79,8 +79,7 @@ zero_file::state zero_file::advance(std::uint64_t bytes) {
   if (zeroed_bytes_ < size_bytes_)
     return state::unfinished;
   target_.reset();
-  files_.rename(draft_, path_);
-  files_.sync_directory(directory_of(path_));
+  unless_full([this] { files_.sync_directory(directory_of(path_)); }); // A start does without the file.
   return state::whole;
 }
 

@@ -39,6 +39,8 @@ log_options directory_disk::options_of(const data_directory& directory) const {
 
 std::unique_ptr<two_step_storage> directory_disk::open() {
   close();
+  if (boot_ % 4 == 3 && files_->is_reliable()) // An operator has moved the directory.
+    files_->copy_without_sync();
   directory_ = std::make_unique<data_directory>(*files_, place, cluster, node_, members_, random_uuid(chance_));
   disk_ = directory_->uuid();
   boot_ = directory_->boot();
@@ -120,7 +122,8 @@ void directory_disk::put_back() {
 }
 
 void directory_disk::limit_to(std::optional<std::uint64_t> more_bytes) {
-  files_->limit_to(more_bytes ? files_->used_bytes() + *more_bytes : ~std::uint64_t{0});
+  files_->limit_to(more_bytes ? files_->used_bytes() + *more_bytes : ~std::uint64_t{0},
+                   more_bytes && node_.value() % 2 == 0); // Nodes differ in their file systems.
 }
 
 void directory_disk::fail_sync(bool fails) {
@@ -150,6 +153,10 @@ std::optional<std::string> directory_disk::rot(dice& chance) {
   const auto used = bytes.find_last_not_of('\0') + 1;
   const auto at = chance.below(used > 0 && chance.chance(75) ? used : bytes.size());
   const auto bit = chance.below(8);
+  if (bit >= 6) {
+    files.make_unreadable(path, at);
+    return path + " byte " + std::to_string(at) + ", whose block becomes unreadable";
+  }
   files.corrupt(path, at, std::string(1, static_cast<char>(bytes[at] ^ (1 << bit))));
   return path + " byte " + std::to_string(at) + " bit " + std::to_string(bit);
 }

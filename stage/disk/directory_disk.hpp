@@ -74,7 +74,7 @@ public:
   /// Has syncs succeed and make nothing durable, or be honest again. Of what was lied about, a loss of power leaves
   /// what chance decides, or nothing. A disk that takes this one's place is honest.
   void lie(bool lies) { files_->lie(lies); }
-  /// Flips one bit somewhere in its files. Says where; nothing if there is no file.
+  /// Flips one bit somewhere in its files, or makes its block unreadable. Says where; nothing if there is no file.
   std::optional<std::string> rot(dice& chance);
 
   /// What recovery would find if power went now in one of the ways chance can think of: production's own recovery, on a

@@ -38,6 +38,7 @@ struct simulated_disk::inode {
   /// The blocks below this are shared with a copy, but for those that were overwritten since.
   std::uint64_t shared_blocks = 0;
   std::set<std::uint64_t> unshared = {};
+  std::set<std::uint64_t> unreadable_blocks = {};
 
   /// The blocks that a write is the first to overwrite.
   [[nodiscard]] std::vector<std::uint64_t> to_unshare(std::uint64_t offset, std::uint64_t bytes) const {
@@ -129,6 +130,9 @@ public:
   std::size_t read_at(std::uint64_t offset, std::span<char> into) override {
     require_alive("read");
     disk_.about_to(operation::read, path_);
+    if (const auto bad = content_->unreadable_blocks.lower_bound(offset / block_bytes);
+        bad != content_->unreadable_blocks.end() && *bad * block_bytes < offset + into.size())
+      throw io_error{"read", path_, EIO};
     const auto count = content_->read(offset, into);
     ++disk_.counters_.reads;
     disk_.counters_.read_bytes += count;
@@ -146,6 +150,11 @@ public:
     const auto others = content_->to_unshare(offset, bytes_of_all);
     disk_.require_room(std::max(content_->size, offset + bytes_of_all) - content_->size + others.size() * block_bytes,
                        path_);
+    for (const auto edge : {offset, offset + bytes_of_all})
+      if (edge % block_bytes != 0 && content_->unreadable_blocks.contains(edge / block_bytes))
+        throw io_error{"write a part of an unreadable block of", path_, EIO};
+    std::erase_if(content_->unreadable_blocks,
+                  [&](std::uint64_t bad) { return bad * block_bytes >= offset && bad * block_bytes < offset + bytes_of_all; });
     content_->unshared.insert(others.begin(), others.end());
     ++disk_.counters_.writes;
     while (!parts.empty()) {
@@ -220,6 +229,8 @@ void simulated_disk::about_to(operation what, const std::string& path) {
       || what == operation::remove || what == operation::sync_directory;
   ++calls_;
   changes_ += is_change ? 1 : 0;
+  if ((is_change && what != operation::write) || what == operation::make_directories)
+    require_metadata_room(path);
   if (!hook_)
     return;
   if (const auto error = hook_({what, path, calls_, changes_, is_change}))
@@ -247,6 +258,26 @@ void simulated_disk::require_room(std::uint64_t more_bytes, const std::string& p
     throw io_error{"write to", path, ENOSPC};
 }
 
+/// Calls that take no bytes may still need room for the file system's own records.
+void simulated_disk::require_metadata_room(const std::string& path) {
+  if (metadata_needs_room_ && used_bytes() + block_bytes > capacity_bytes_ && coin())
+    throw io_error{"change the metadata of", path, ENOSPC};
+}
+
+void simulated_disk::make_unreadable(const std::string& path, std::uint64_t offset) {
+  find("damage", path)->unreadable_blocks.insert(offset / block_bytes);
+}
+
+void simulated_disk::copy_without_sync() {
+  durable_.clear();
+  for (auto& [path, content] : live_) {
+    const auto copy = std::make_shared<inode>();
+    copy->write(0, contents(path));
+    copy->unreadable_blocks = content->unreadable_blocks;
+    content = copy;
+  }
+}
+
 void simulated_disk::fail(operation what, std::uint64_t nth, int error) {
   hook_ = [what, nth, error](const call& each) mutable -> std::optional<int> {
     if (each.what == what && nth > 0 && --nth == 0)
@@ -267,6 +298,7 @@ std::unique_ptr<file> simulated_disk::open(const std::string& path, open_mode mo
   if (mode == open_mode::create) {
     if (!directories_.contains(directory_of(path)))
       throw io_error{"create", path, ENOENT};
+    require_metadata_room(path);
     // Emptying is a new content under the old name: until the directory is synced the old one may come back.
     live_[path] = std::make_shared<inode>();
   }

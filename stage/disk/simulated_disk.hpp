@@ -110,7 +110,13 @@ public:
 
   /// Files may take so many bytes together, by their lengths, from now on: what would take more fails with ENOSPC, and
   /// changes nothing. Bytes that are there can be overwritten. Without a call: as many as they like.
-  void limit_to(std::uint64_t capacity_bytes) { capacity_bytes_ = capacity_bytes; }
+  /// With `metadata_needs_room`, half of all other changes fail while no block is free: to create, rename, remove, sync.
+  void limit_to(std::uint64_t capacity_bytes, bool metadata_needs_room = false) {
+    capacity_bytes_ = capacity_bytes;
+    metadata_needs_room_ = metadata_needs_room;
+  }
+  /// Returns whether every call succeeds, and does what it reports.
+  [[nodiscard]] bool is_reliable() const { return !lies_ && !hook_ && capacity_bytes_ == ~std::uint64_t{0}; }
   /// Every file that is there shares its blocks with a copy from now on, as after `cp --reflink` or a snapshot of the file
   /// system: to overwrite a block of 4096 bytes takes room for another, once.
   void share_blocks();
@@ -122,6 +128,10 @@ public:
 
   /// Damages what lies on the disk behind everyone's back: overwrites bytes of a file, as if they had always been so.
   void corrupt(const std::string& path, std::uint64_t offset, std::string_view bytes);
+  /// Makes the block of 4096 bytes around `offset` fail with EIO, until it is overwritten as a whole.
+  void make_unreadable(const std::string& path, std::uint64_t offset);
+  /// Replaces all files by copies, as `cp -a` leaves them: neither names nor contents are synced. None may be open.
+  void copy_without_sync();
   /// Gives a file another length in the same way.
   void resize(const std::string& path, std::uint64_t size_bytes);
 
@@ -137,6 +147,7 @@ private:
   using names = std::map<std::string, std::shared_ptr<inode>>;
 
   void require_room(std::uint64_t more_bytes, const std::string& path) const;
+  void require_metadata_room(const std::string& path);
   void about_to(operation what, const std::string& path);
   [[nodiscard]] const std::shared_ptr<inode>& find(const char* purpose, const std::string& path) const;
   void lose_names(bool all);
@@ -152,6 +163,7 @@ private:
   std::uint64_t era_ = 0;
   hook hook_;
   bool lies_ = false;
+  bool metadata_needs_room_ = false;
   counters counters_;
   std::uint64_t capacity_bytes_ = ~std::uint64_t{0};
   std::uint64_t calls_ = 0;

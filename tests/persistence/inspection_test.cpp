@@ -161,7 +161,10 @@ TEST_CASE("it is told how far the data go that can be had back") {
   CHECK(end_of(later).time == 10);
   CHECK(end_of(later).is_whole);
   auto cut = later.clone();
-  cut.disk.corrupt("d/log/" + segment_name(2), 512 + 20, "?"); // What is left ends before the newest snapshot.
+  cut.disk.corrupt("d/log/" + segment_name(2), 512 + 20, "?"); // The newest snapshot replaces that record.
+  CHECK(cut.verify().verdict == log_verdict::torn);
+  CHECK(end_of(cut).at.index == log_index{10});
+  cut.disk.corrupt(path(2), 512, std::string(3584, '?')); // What is left ends before the newest snapshot.
   CHECK(end_of(cut).at.index == log_index{8});
   CHECK(end_of(cut).time == 80);
   for (const auto& each : later.verify().snapshots)
@@ -211,7 +214,7 @@ TEST_CASE("one bad copy of a vote or of the hint is told, and torn: a start rewr
 TEST_CASE("the records before the damage are counted, whatever is damaged") {
   SUBCASE("a record") {
     node_with_snapshots node;
-    node.disk.corrupt("d/log/" + segment_name(2), 512 + 20, "?");
+    node.disk.corrupt(path(2), 512, std::string(3584, '?'));
     CHECK(node.verify().records == node.records_of_segment_1());
   }
   SUBCASE("a segment is missing") {
@@ -232,7 +235,7 @@ TEST_CASE("the records before the damage are counted, whatever is damaged") {
     CHECK(node.verify().records == 0);
   }
   SUBCASE("the first of all") {
-    node_with_snapshots node;
+    directory_of_a_node node;
     node.disk.corrupt("d/log/" + segment_name(1), 512 + 20, "?");
     CHECK(node.verify().records == 0);
   }

@@ -15,7 +15,7 @@ namespace troupe::test {
 
 /// All that was done must be there; of what was under way, each group's last vote or none, and the first so many
 /// records, these only with all votes. Snapshots that were finished must be there as long as a durable start needs
-/// them, and nothing else may be there but the one that was being written.
+/// them, and nothing else may be there but those that were begun.
 class ledger {
 public:
   /// Submits as a peer does: first the snapshots that starts rely on.
@@ -29,9 +29,9 @@ public:
 
   /// Writes a snapshot whose content follows from its place.
   void save(log_storage& log, group_id group, const snapshot_mark& at) {
-    saving_ = {group.value(), at.at};
+    tried_.insert({group.value(), at.at});
     test::save(log, group.value(), at, content_of(at.at));
-    saved_.insert(*std::exchange(saving_, std::nullopt));
+    saved_.insert({group.value(), at.at});
   }
 
   /// Is something submitted and not done?
@@ -46,7 +46,7 @@ public:
         saved_.insert({group, each.at});
     }
     under_way_.clear();
-    saving_.reset();
+    tried_.clear();
   }
 
   /// What is wrong with what was found; no words if it is allowed.
@@ -136,7 +136,7 @@ private:
       const auto at = to_text(each.at);
       const place here{group, each.at};
       there.insert(here);
-      if (!saved_.contains(here) && saving_ != here)
+      if (!saved_.contains(here) && !tried_.contains(here))
         return "a snapshot of " + at + " is there, which nobody wrote";
       if (each.at.index < found.start.oldest_snapshot)
         return "a snapshot of " + at + " is spoken of, though it is outdated";
@@ -154,7 +154,7 @@ private:
   model done_;
   std::vector<log_write> under_way_;
   std::set<place> saved_;
-  std::optional<place> saving_;
+  std::set<place> tried_;
 };
 
 } // namespace troupe::test

@@ -116,11 +116,12 @@ TEST_CASE("P3 what damage leaves of a compacted log is no log, and the newest wh
   write_compacted_log(disk);
   REQUIRE_FALSE(disk.exists(segment(1)));
   SUBCASE("an older start is left, with a gap behind it") {
-    damage_entry(disk, 50);
+    damage_entry(disk, 57);
     require_new_beginning(disk, newer);
   }
   SUBCASE("no start is left") {
     damage_entry(disk, 40);
+    damage_entry(disk, 57);
     require_new_beginning(disk, newer);
   }
   SUBCASE("the newest snapshot is damaged: the one before") {
@@ -139,7 +140,7 @@ TEST_CASE("P3 what damage leaves of a compacted log is no log, and the newest wh
 TEST_CASE("P3 only the groups without a beginning begin anew, and the others keep what is good") {
   simulated_disk disk{1};
   write_compacted_log(disk);
-  damage_entry(disk, 50);
+  damage_entry(disk, 57);
   log_storage log{disk, "d/log", repairable()};
   CHECK(contents(log, 1).entries.size() == 3);
   CHECK(contents(log, 1).vote.lost != 0); // Nobody knows whether there had been more.
@@ -205,7 +206,7 @@ TEST_CASE("P3 a new beginning that is cut short at any instant is begun again, b
   for (const bool with_snapshots : {true, false}) {
     simulated_disk before{1};
     write_compacted_log(before);
-    damage_entry(before, 50);
+    damage_entry(before, 57);
     if (!with_snapshots)
       for (const auto index : {older, newer})
         before.corrupt(snapshot_path(0, index, 7), 600, "?");
@@ -271,7 +272,7 @@ TEST_CASE("P3 a new beginning finds no room in the segment where the log ends, a
 TEST_CASE("P11 a hole that no declared loss explains is refused as ever") {
   simulated_disk disk{1};
   write_compacted_log(disk);
-  damage_entry(disk, 50);
+  damage_entry(disk, 57);
   CHECK_THROWS_AS((log_storage{disk, "d/log", small_segments()}), storage_error);
   CHECK(disk.exists(entry_record(disk, 49).file));
 }

@@ -128,7 +128,7 @@ void check(log_storage& log, known& all, std::uint64_t before) {
     REQUIRE(newest >= found.start.before.index.value());
     if (found.vote.lost == before) {
       REQUIRE(found.last.value() == mine.last);
-      REQUIRE(found.start.before.index.value() == mine.start);
+      REQUIRE((found.start.before.index.value() == mine.start || log.report().skipped));
     }
     // The peer takes a newer snapshot for the log's beginning.
     mine.last = found.last.value();

@@ -166,10 +166,9 @@ TEST_CASE("Z1: no room for a snapshot is a state, and another error is not: eith
         CHECK_FALSE(failed);
       } catch (const out_of_space&) {
         CHECK(error != EIO);
-        CHECK_FALSE(was_last);
       } catch (const io_error& thrown) {
         CHECK(thrown.number() == error);
-        CHECK((error == EIO || was_last));
+        CHECK(error == EIO);
       }
       disk.on_call({});
       ++cases;

@@ -146,7 +146,7 @@ TEST_SUITE("surgery") {
       for (const auto& file : one.segments()) {
         const auto used = one.disk.contents(file).find_last_not_of('\0') + 1;
         flip_all(one, all, file, 0, used, stride(with_dropped ? 7 : 1));
-        CHECK(all.recovered == 0);
+        CHECK(all.suspect + all.corrupt > 0); // Records that a snapshot replaces are harmless.
         tally behind; // Nothing was written there. Harmless in a full segment: the next one proves its end. In the last
                       // one, where it looks like the beginning of a torn write.
         flip_all(one, behind, file, used, 4096, stride(31));

@@ -1,0 +1,167 @@
+// Damage to data that a start does not need costs nothing. All other damage is still refused.
+#include "persistence/data_directory.hpp"
+#include "tests/persistence/snapshots.hpp"
+
+#include <doctest/doctest.h>
+
+namespace troupe::test {
+
+namespace {
+
+/// Entries 1 to 100 in several segments, with snapshots at 10 and 60. The log begins after entry 10.
+class log_with_snapshots {
+public:
+  static constexpr std::size_t bytes_of_segment = 16384;
+
+  log_with_snapshots() {
+    log_storage log{disk_, "d/log", small_segments(bytes_of_segment)};
+    submit(log, {voting(g0, 1, 1)});
+    for (std::uint64_t index = 1; index <= 100; ++index) {
+      submit(log, {appending(g0, {batch(1, index, {text_of(index)})})});
+      if (index == 30)
+        submit(log, {beginning(g0, 1, 10, 10)});
+    }
+    save(log, 0, mark_at(60), "sixty");
+  }
+
+  static std::string text_of(std::uint64_t index) { return "<" + std::to_string(index) + ">" + std::string(500, 'x'); }
+
+  /// Returns the segment and the offset of an entry's text.
+  [[nodiscard]] std::pair<std::uint32_t, std::uint64_t> find(std::uint64_t index) const {
+    for (std::uint32_t number = 1;; ++number)
+      if (const auto at = disk_.contents(path(number)).find(text_of(index)); at != std::string::npos)
+        return {number, at};
+  }
+
+  [[nodiscard]] std::unique_ptr<simulated_disk> copy() const { return disk_.clone(); }
+
+  /// Starts twice, with a write, chores and a power failure after each start.
+  static void require_all_entries(simulated_disk& disk, bool may_lose) {
+    auto options = small_segments(bytes_of_segment);
+    options.may_lose = may_lose;
+    for (std::uint64_t last = 100; last <= 101; ++last) {
+      log_storage log{disk, "d/log", options};
+      const auto found = contents(log, 0);
+      REQUIRE(found.vote == hard_state{term_number{1}, peer_id{1}});
+      REQUIRE(found.start.before.index <= log_index{60});
+      REQUIRE(found.last() == last);
+      for (auto index = found.start.before.index.value(); const auto& each : found.entries)
+        REQUIRE(each.content == text_of(++index));
+      REQUIRE(content_of(log, 0, 60) == "sixty");
+      submit(log, {appending(g0, {batch(1, last + 1, {text_of(last + 1)})})});
+      run_chores(log);
+      disk.crash();
+    }
+  }
+
+private:
+  simulated_disk disk_{1};
+};
+
+void flip_bit_at(simulated_disk& disk, const std::string& file, std::uint64_t at) {
+  disk.corrupt(file, at, std::string(1, static_cast<char>(disk.contents(file).at(at) ^ 4)));
+}
+
+} // namespace
+
+TEST_CASE("needless damage: a flipped bit anywhere before the newest snapshot loses no entry and no vote") {
+  const log_with_snapshots sound;
+  const auto end = sound.find(60);
+  for (std::uint32_t number = 1; number <= end.first; ++number)
+    for (std::uint64_t at = 0; at < (number < end.first ? 16384 : end.second + 500); at += 67) {
+      INFO("segment ", number, ", offset ", at);
+      const auto disk = sound.copy();
+      flip_bit_at(*disk, path(number), at);
+      log_with_snapshots::require_all_entries(*disk, at % 2 == 0);
+    }
+}
+
+TEST_CASE("needless damage: any unreadable blocks before the newest snapshot lose nothing") {
+  const log_with_snapshots sound;
+  REQUIRE(sound.find(60).first == 3);
+  for (unsigned blocks = 1; blocks < 256; ++blocks) {
+    CAPTURE(blocks);
+    const auto disk = sound.copy();
+    for (unsigned block = 0; block < 8; ++block)
+      if ((blocks >> block & 1U) != 0)
+        disk->make_unreadable(path(1 + block / 4), std::uint64_t{block} % 4 * 4096);
+    log_with_snapshots::require_all_entries(*disk, false);
+  }
+}
+
+TEST_CASE("needless damage: a record that no sound snapshot replaces is refused, and the first damage is named") {
+  const log_with_snapshots sound;
+  for (const std::uint64_t before_text : {0, 40}) { // In the payload, and in the header.
+    const auto refused_file = [&](const std::vector<std::uint64_t>& entries, const auto& change) -> std::string {
+      const auto disk = sound.copy();
+      change(*disk);
+      for (const auto index : entries)
+        flip_bit_at(*disk, path(sound.find(index).first), sound.find(index).second - before_text);
+      try {
+        const log_storage log{*disk, "d/log", small_segments()};
+        return "none";
+      } catch (const storage_error& refused) {
+        return refused.file();
+      }
+    };
+    const auto nothing = [](simulated_disk&) {};
+    CHECK(refused_file({20, 60}, nothing) == "none");
+    CHECK(refused_file({61}, nothing) == path(3));
+    CHECK(refused_file({20, 100}, nothing) == path(1));
+    CHECK(refused_file({20}, [](simulated_disk& disk) { flip_bit_at(disk, snapshot_path(0, 60), 530); }) == path(1));
+    const auto receive_conflicting_snapshot = [](simulated_disk& disk) {
+      log_storage log{disk, "d/log", small_segments()};
+      submit(log, {voting(g0, 2)});
+      save(log, 0, mark_at(70, 2), "of another leader");
+    };
+    CHECK(refused_file({70}, receive_conflicting_snapshot) == path(3));
+  }
+}
+
+TEST_CASE("needless damage: a record of unknown content may be the last of an idle group") {
+  simulated_disk disk{1};
+  {
+    log_storage log{disk, "d/log", small_segments()};
+    submit(log,
+           {voting(g0, 1), voting(g1, 1), appending(g1, {batch(1, 1, {"a"})}), appending(g0, {batch(1, 1, {"b"})})});
+    save(log, 0, mark_at(1), "b");
+  }
+  flip_bit_at(disk, segment_1, segment_header_bytes + 12);
+  CHECK_THROWS_AS(log_storage(disk, "d/log", small_segments()), storage_error);
+}
+
+TEST_CASE("needless damage: one unreadable copy of the votes or the hint is replaced, and two are refused") {
+  const log_with_snapshots sound;
+  for (const auto& [file, at, twin] : {std::tuple{"d/log/hint", 0U, 4096U},
+                                       {"d/log/hint", 4096U, 0U},
+                                       {"d/log/votes", 4096U, 8192U},
+                                       {"d/log/votes", 8192U, 4096U}}) {
+    const auto disk = sound.copy();
+    disk->make_unreadable(file, at);
+    const auto worse = disk->clone();
+    log_with_snapshots::require_all_entries(*disk, false);
+    const auto healed = read_whole(*disk, file);
+    CHECK(healed.size() >= 8192);
+    worse->make_unreadable(file, twin);
+    CHECK_THROWS_AS(log_storage(*worse, "d/log", small_segments()), storage_error);
+  }
+}
+
+TEST_CASE("an unreadable identity is damage, like one with a wrong checksum") {
+  simulated_disk disk{1};
+  const data_directory made{disk, "d", "troupe", peer_id{1}, {peer_id{1}}, uuid_of_name("a disk")};
+  disk.make_unreadable("d/identity", 0);
+  CHECK_THROWS_AS(static_cast<void>(data_directory::read_identity(disk, "d")), storage_error);
+}
+
+TEST_CASE("a start syncs the segments and snapshots of a directory that was just copied") {
+  const auto disk = log_with_snapshots{}.copy();
+  disk->copy_without_sync();
+  {
+    const log_storage log{*disk, "d/log", small_segments()};
+    disk->crash_losing_all();
+  }
+  log_with_snapshots::require_all_entries(*disk, false);
+}
+
+} // namespace troupe::test

@@ -1,0 +1,91 @@
+// Any call may meet a full disk, also one that writes no bytes.
+#include "persistence/replica_directory.hpp"
+#include "tests/persistence/operations.hpp"
+
+#include <doctest/doctest.h>
+
+#include <cerrno>
+
+namespace troupe::test {
+
+namespace {
+
+/// Fails every change and every creation for which `fails` is true.
+simulated_disk::hook without_space(simulated_disk& disk, const std::function<bool(const std::string& path)>& fails) {
+  return [&disk, fails](const simulated_disk::call& each) {
+    const bool creates = each.what == simulated_disk::operation::open && !disk.exists(each.path);
+    return (each.is_change || creates) && fails(each.path) ? std::optional{ENOSPC} : std::nullopt;
+  };
+}
+
+} // namespace
+
+TEST_CASE("no space: whichever calls fail, the log goes on and keeps what it has acknowledged") {
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    simulated_disk disk{seed};
+    operations all{seed};
+    ledger acknowledged;
+    std::mt19937_64 random{seed};
+    log_storage log{disk, "d/log", small_segments()};
+    disk.on_call(without_space(disk, [&](const std::string& file) {
+      return (file.ends_with(".snap") || file.find("/snapshots") == std::string::npos) && random() % 10 == 0;
+    }));
+    for (int step = 0; step < 60; ++step) {
+      INFO("seed ", seed, ", step ", step);
+      all.next(log, acknowledged);
+      const auto copy = disk.clone();
+      copy->reseed(random());
+      step % 2 == 0 ? copy->crash() : copy->crash_losing_all();
+      log_storage again{*copy, "d/log", small_segments()};
+      REQUIRE(acknowledged.objection(again) == "");
+    }
+  }
+}
+
+TEST_CASE("no space: each call that a snapshot needs fails as out_of_space") {
+  int failing = 0;
+  for (bool is_written = false; !is_written;) {
+    int left = ++failing;
+    simulated_disk disk{1};
+    log_storage log{disk, "d/log", small_segments()};
+    disk.on_call(without_space(disk, [&](const std::string&) { return --left == 0; }));
+    try {
+      save(log, 0, mark_at(1), "state");
+      is_written = true;
+    } catch (const out_of_space&) {
+      save(log, 0, mark_at(1), "state");
+    }
+    CHECK(disk.list("d/log/snapshots").size() == 1);
+  }
+  CHECK(failing == 8); // Create, three writes, sync, rename, and the directory's sync.
+}
+
+TEST_CASE("no space: segments leave the log although no file can be renamed") {
+  simulated_disk disk{1};
+  log_storage log{disk, "d/log", small_segments()};
+  submit(log, {voting(g0, 1)});
+  for (std::uint64_t index = 1; index <= 4; ++index)
+    submit(log, {appending(g0, {batch(1, index, {std::string(3000, 'x')})})});
+  submit(log, {beginning(g0, 1, 3)});
+  disk.on_call([](const simulated_disk::call& each) {
+    return each.what == simulated_disk::operation::rename ? std::optional{ENOSPC} : std::nullopt;
+  });
+  run_chores(log);
+  CHECK(disk.list("d/log") == std::vector<std::string>{segment_name(4), "hint", "snapshots", "votes"});
+}
+
+TEST_CASE("no space: a replica is deleted from a disk without a free byte, whichever call fails once") {
+  for (int failing = 0; failing < 20; ++failing) {
+    CAPTURE(failing);
+    simulated_disk disk{1};
+    replica_directory replicas{disk, "d", small_segments()};
+    run_chores(*std::dynamic_pointer_cast<log_storage>(replicas.create(g1, {{peer_id{1}}})));
+    disk.limit_to(disk.used_bytes());
+    disk.on_call(without_space(disk, [left = failing](const std::string&) mutable { return --left == 0; }));
+    if (!if_room([&] { replicas.remove(g1); }))
+      replicas.list().replicas.contains(g1) ? replicas.remove(g1) : replicas.finish_removals();
+    CHECK(disk.list("d/groups") == std::vector<std::string>{"list"});
+  }
+}
+
+} // namespace troupe::test
