@@ -199,6 +199,10 @@ void log_damage(peer_id self, const recovery_report& report) {
   if (report.lost)
     logs().error("peer={} event=log_lost {} why={}", self.value(), lost_in_words(report),
                  in_log_quotes(report.lost->cause.reason()));
+  if (report.skipped)
+    logs().warn("peer={} event=damage_skipped file={} offset={} why=\"a snapshot replaces these records\" "
+                "remedy=\"check the disk; nothing is lost\"",
+                self.value(), report.skipped->file(), report.skipped->offset().value_or(0));
   if (report.healed_votes + report.healed_hints > 0)
     logs().warn("peer={} event=copies_healed votes={} hints={}", self.value(), report.healed_votes,
                 report.healed_hints);

@@ -40,6 +40,7 @@ struct reception_failed {
   group_id group;
   snapshot_mark what;
   std::string why;
+  bool lacks_room = false;
 };
 
 /// A replicator wants a piece of the peer's snapshot at `index`.
@@ -108,6 +109,7 @@ struct snapshot_written {
   group_id group;
   snapshot_mark what;
   std::string trouble; ///< Empty if it is durable.
+  bool lacks_room = true; ///< With `trouble`. Otherwise the store keeps no snapshots.
 };
 
 /// Reads a snapshot back, to know whether what it stands for may be forgotten.

@@ -20,6 +20,10 @@ std::string in_quotes(std::string_view text) {
   return '"' + without_controls(text) + '"';
 }
 
+std::string remedy_for_disk(const link_identity& me, const hello& theirs) {
+  return lost_disk_remedy(theirs.from, is_replaceable(theirs.from, me.members.ids().incoming));
+}
+
 refusal_notice changed_disk(const link_identity& me, const hello& theirs, const uuid& remembered) {
   return {
       link_refusal::changed_disk,
@@ -27,7 +31,7 @@ refusal_notice changed_disk(const link_identity& me, const hello& theirs, const 
           + to_string(remembered)
           + ": its data directory was wiped or replaced, so it has forgotten its votes and its log and could vote"
             " twice in one term; restore the old data directory itself, never a backup of it. "
-          + lost_disk_remedy(theirs.from) + ". (If it was meant to be another node, give it a new id with troupe member add.)"};
+          + remedy_for_disk(me, theirs) + ". (If it was meant to be another node, give it a new id with troupe member add.)"};
 }
 
 refusal_notice old_disk(const link_identity& me, const hello& theirs, std::uint64_t seen) {
@@ -36,7 +40,7 @@ refusal_notice old_disk(const link_identity& me, const hello& theirs, std::uint6
               + " has seen it in its " + std::to_string(seen)
               + ". already: its data directory is an older copy, so it has forgotten votes and entries it has promised"
                 " and could vote twice in one term; put back the newest one. "
-              + lost_disk_remedy(theirs.from)
+              + remedy_for_disk(me, theirs)
               + ". (If it said this before its last start, and is heard late, nothing is wrong.)"};
 }
 
@@ -46,7 +50,7 @@ refusal_notice another_copy(const link_identity& me, const hello& theirs) {
           node(theirs.from) + " was started on another copy of its data directory, which " + node(me.self)
               + " has met: this one lacks what the other has promised since they were one, and could vote twice in one"
                 " term. Only the one that its peers know may go on: put it back, and do not start any other. "
-              + lost_disk_remedy(theirs.from)};
+              + remedy_for_disk(me, theirs)};
 }
 
 refusal_notice copied_disk(const hello& theirs, peer_id owner) {

@@ -4,12 +4,22 @@
 
 #include "troupe/types.hpp"
 
+#include <algorithm>
 #include <string>
+#include <vector>
 
 namespace troupe {
 
-/// For a member whose own data directory cannot be found.
-[[nodiscard]] inline std::string lost_disk_remedy(peer_id id) {
+/// Returns whether the other `voters` are a quorum without `id`.
+[[nodiscard]] inline bool is_replaceable(peer_id id, const std::vector<peer_id>& voters) {
+  return voters.size() >= 3 || std::ranges::count(voters, id) == 0;
+}
+
+/// For a member whose own data directory cannot be found. A replacement needs a quorum without that member.
+[[nodiscard]] inline std::string lost_disk_remedy(peer_id id, bool has_quorum = true) {
+  if (!has_quorum)
+    return "If that is lost, the others are no quorum: make a new cluster with troupe recover, or from a backup with "
+           "troupe restore";
   return "If that is lost, run troupe member replace " + std::to_string(id.value())
       + ", and start the node with the new ticket on a new directory";
 }

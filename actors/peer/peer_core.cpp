@@ -487,7 +487,7 @@ peer_state peer_core::describe(instant now) const {
   told.durable = state_.disk.durable_last();
   latencies_.describe(told, now);
   told.sync_pending_for = now - state_.disk.busy_since().value_or(now);
-  if (state_.is_disk_full)
+  if (state_.is_disk_full || snapshots_.lacks_room() || raft_.receiver().lacks_room())
     told.full_disks.push_back(state_.self);
   if (told.is_leader)
     for (const auto& [id, one] : raft_.leadership()->followers())

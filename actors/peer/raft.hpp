@@ -43,6 +43,7 @@ public:
   void set_applied(log_index index, std::optional<std::int64_t> time_offset);
 
   [[nodiscard]] const raft_state& state() const { return peer_; }
+  [[nodiscard]] const snapshot_receiver& receiver() const { return receiver_; }
   /// Null unless it leads.
   [[nodiscard]] const role::leader* leadership() const { return std::get_if<role::leader>(&role_); }
   [[nodiscard]] bool is_leader() const { return leadership() != nullptr; }

@@ -1,5 +1,6 @@
 #include "actors/peer/snapshot_receiver.hpp"
 
+#include "messages/disk_space.hpp"
 #include "messages/snapshot_content.hpp"
 
 namespace troupe {
@@ -7,6 +8,8 @@ namespace troupe {
 void snapshot_receiver::handle(const install_snapshot& piece) {
   if (piece.at.index <= peer_.commit && !TROUPE_MUTANT(S4)) // It has nothing new, and both logs agree up to there.
     return answer(piece, piece.size_bytes, std::min(piece.at.index, peer_.disk.durable_last()));
+  if (lacks_room() && peer_.now < shortage_.retries_at)
+    return; // Without a reply, the leader sends no more pieces. It only asks, once per heartbeat.
   const snapshot_mark mark{piece.at, piece.time, piece.size_bytes};
   if (!transfer_ || transfer_->from != piece.about.from || transfer_->what != mark) {
     if (piece.offset != 0 || piece.bytes.empty())
@@ -41,6 +44,10 @@ void snapshot_receiver::handle(const reception_failed& report) {
   if (!transfer_ || transfer_->what != report.what)
     return;
   peer_.warn("event=snapshot_not_received index=", report.what.at.index, " why=\"", report.why, "\"");
+  if (report.lacks_room) {
+    const auto pause = next_pause_for_room(lacks_room() ? shortage_.pause : duration{});
+    shortage_ = {report.what.at.index, pause, peer_.now + pause};
+  }
   give_up();
 }
 

@@ -21,8 +21,17 @@ public:
   /// With `match`, the reply says that the snapshot is installed.
   void answer(const install_snapshot& piece, std::uint64_t received_bytes, std::optional<log_index> match = {},
               rests_on what = rests_on::term_and_vote());
+  /// Returns whether the disk had no room for a snapshot that the peer still needs.
+  [[nodiscard]] bool lacks_room() const { return peer_.commit < shortage_.index; }
 
 private:
+  /// The last snapshot that found no room.
+  struct shortage {
+    log_index index;
+    duration pause{};
+    instant retries_at{};
+  };
+
   struct transfer {
     peer_id from;
     snapshot_mark what;
@@ -38,6 +47,7 @@ private:
 
   raft_state& peer_;
   std::optional<transfer> transfer_;
+  shortage shortage_;
 };
 
 } // namespace troupe

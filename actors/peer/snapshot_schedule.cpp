@@ -1,6 +1,7 @@
 #include "actors/peer/snapshot_schedule.hpp"
 
 #include "actors/log_quotes.hpp"
+#include "messages/disk_space.hpp"
 #include "messages/snapshot_content.hpp"
 
 namespace troupe {
@@ -18,6 +19,8 @@ void snapshot_schedule::look() {
   else if ((shrunk_at_ && since_.entries > 0)
            || is_snapshot_due(peer_.state.options.snapshots, since_, newest().size_bytes))
     ask_for_view(peer_.copies.is_state_on_disk);
+  else if (!is_busy_)
+    pause_for_room_ = {}; // The snapshot that found no room is not needed any more.
   if (const auto offer = is_busy_ ? std::nullopt : std::exchange(offered_, {});
       offer && offer->index > newest().at.index)
     handle(state_view_taken{{}, offer->index, view_of(std::string{offer->state.view()})}); // It is at level 1.
@@ -103,9 +106,12 @@ snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& 
   is_busy_ = false;
   if (!report.trouble.empty()) {
     peer_.log(fact::weight::warn, "event=snapshot_not_written index=", index, " why=", in_log_quotes(report.trouble));
-    retries_at_ = peer_.now + snapshot_retry_after;
+    if (report.lacks_room && has_state_views_)
+      pause_for_room_ = next_pause_for_room(pause_for_room_);
+    retries_at_ = peer_.now + std::max<duration>(pause_for_room_, snapshot_retry_after);
     return {};
   }
+  pause_for_room_ = {};
   peer_.log(fact::weight::info, "event=snapshot index=", index, " bytes=", report.what.size_bytes);
   if (!omits_state_)
     peer_.copies.newest = report.what;

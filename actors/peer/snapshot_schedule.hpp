@@ -31,6 +31,9 @@ public:
   /// A leader's snapshot replaces all older ones.
   void note_installed(const snapshot_mark& what);
 
+  /// Returns whether the disk had no room for a snapshot that is still due.
+  [[nodiscard]] bool lacks_room() const { return pause_for_room_ != duration{}; }
+
   /// Returns when the next no-op is due; `instant::max()` if none is.
   [[nodiscard]] instant deadline() const { return no_op_due_; }
   /// Returns whether a no-op is due now, and plans the next.
@@ -75,6 +78,7 @@ private:
   forgetting planned_;
   std::optional<take_snapshot> offered_;
   instant retries_at_{};
+  duration pause_for_room_{};
   std::map<peer_id, sending> sending_;
 };
 

@@ -229,9 +229,9 @@ private:
   }
 
   void begin(const carry_out_job& m, const snapshot_piece& piece) {
-    const auto fail = [&](const std::string& why) {
+    const auto fail = [&](const std::string& why, bool lacks_room = false) {
       receptions_.erase(piece.group);
-      send(m.job.from, reception_failed{piece.group, piece.what, why});
+      send(m.job.from, reception_failed{piece.group, piece.what, why, lacks_room});
     };
     // A group writes one snapshot at a time.
     if (piece.is_given_up || m.write)
@@ -259,7 +259,7 @@ private:
       }
       send(m.job.from, piece_stored{piece.group, piece.what, piece.offset + piece.bytes.size(), false});
     } catch (const out_of_space& full) {
-      fail(full.what());
+      fail(full.what(), true);
     }
   }
 
@@ -269,7 +269,7 @@ private:
               if (trouble.empty())
                 send(to, whole);
               else
-                send(to, reception_failed{whole.group, whole.what, trouble});
+                send(to, reception_failed{whole.group, whole.what, trouble, true});
             }});
   }
 

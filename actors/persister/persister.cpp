@@ -284,7 +284,7 @@ private:
 
   static constexpr const char* no_snapshots = "this node's store keeps no snapshots";
   void decline(const snapshot_listener& to, const write_snapshot& what) {
-    send(to, snapshot_written{what.group, what.what, no_snapshots});
+    send(to, snapshot_written{what.group, what.what, no_snapshots, false});
   }
   void decline(const snapshot_listener& to, const check_snapshot& what) {
     send(to, snapshot_checked{what.group, what.index, no_snapshots});

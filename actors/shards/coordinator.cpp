@@ -509,7 +509,7 @@ void coordinator::report() {
   was_behind_ = is_behind();
   node_report own{room_.is_full, false, was_behind_, {}, {}};
   for (const auto& [group, each] : replicas_) {
-    own.is_disk_full = own.is_disk_full || each.state.is_disk_full;
+    own.is_disk_full = own.is_disk_full || lacks_disk_space(each.state);
     own.replicas[group] = each.health;
     if (each.health != replica_health::not_open)
       own.log_ends[group] = {each.state.last_term, each.state.last};

@@ -4,14 +4,13 @@
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/escaped_exception.hpp"
+#include "messages/disk_space.hpp"
 #include "messages/mutant.hpp"
 #include "persistence/replica_directory.hpp"
 
 namespace troupe::sharding {
 
 namespace {
-
-constexpr auto between_tries_for_room = std::chrono::milliseconds{500};
 
 struct keeper_parts {
   shard_node_parts node;
@@ -169,6 +168,7 @@ private:
       return;
     guarded([this] {
       auto& directory = *parts_.directory;
+      directory.finish_removals();
       for (const auto& [group, members] : std::map{directory.list().replicas})
         if (is_deleted(group))
           replicas_.contains(group) ? send(replicas_.at(group).peer, stop_peer{}) : remove(group);
@@ -178,6 +178,8 @@ private:
           adopt(make_replica(system(), parts_, this, id, directory.create(id, group.members)));
           logs().info("event=replica_created group={}", id.value());
         }
+      if (std::exchange(pause_, {}) != duration{})
+        send(parts_.shard_actor, disk_room{false});
     });
   }
 
@@ -213,8 +215,11 @@ private:
   void wait_for_room(const io_error& failure) {
     if (const auto times = logged_.times("full", clock().now()); times > 0)
       logs().warn("event=replica_not_created times={} why={}", times, in_log_quotes(failure.what()));
-    if (!std::exchange(waits_for_room_, true))
-      delayed_send(this, between_tries_for_room, room_due{});
+    if (pause_ == duration{})
+      send(parts_.shard_actor, disk_room{true});
+    pause_ = next_pause_for_room(pause_);
+    waits_for_room_ = true;
+    delayed_send(this, pause_, room_due{});
   }
 
   keeper_parts parts_;
@@ -222,6 +227,7 @@ private:
   std::map<group_id, replica_made> replicas_;
   std::map<shard_id, loan> loans_;
   log_throttle logged_;
+  duration pause_{}; ///< After the last try. 0 unless that found no room.
   bool waits_for_room_ = false;
   bool is_stopping_ = false;
 };

@@ -83,6 +83,7 @@ public:
         [this](const level_report& m) { send(root_, m); },
         [this](const ticket_shown& m) { send(root_, m); },
         [this](const replica_made& m) { add_replica(m); },
+        [this](const disk_room& m) { keeper_lacks_room_ = m.is_full; },
         [this](const root_attached& m) {
           keeper_ = m.keeper;
           root_ = m.root;
@@ -264,6 +265,8 @@ private:
         .then(
             [this, asker](peer_state& root) {
               root.events.insert(root.events.end(), events_.all().begin(), events_.all().end());
+              if (keeper_lacks_room_)
+                add_full_disk(root.full_disks, root.id);
               add_progress(no_group, std::make_shared<peer_state>(core_.node_state(std::move(root))), asker);
             },
             [asker](caf::error& failure) mutable { asker.deliver(std::move(failure)); });
@@ -543,6 +546,7 @@ private:
   shard_client client_;
   std::shared_ptr<const shard_view> view_;
   std::map<group_id, replica_made> replicas_;
+  bool keeper_lacks_room_ = false;
   std::set<group_id> measuring_; ///< The replicas that a `host_meter` is visiting.
   std::map<peer_id, raft_actor> links_;
   std::unordered_map<std::uint64_t, std::shared_ptr<awaited_outcome>> calls_;

@@ -61,7 +61,7 @@ using shard_handle =
 
 /// All messages of the shard actor.
 using whole_shard_actor =
-    shard_handle::extend<caf::reacts_to<root_attached>, caf::reacts_to<replica_made>,
+    shard_handle::extend<caf::reacts_to<root_attached>, caf::reacts_to<replica_made>, caf::reacts_to<disk_room>,
                          caf::reacts_to<event::map_applied>, caf::reacts_to<event::holdings_applied>,
                          caf::reacts_to<deadline_due>>::extend_with<link_receiver, client_actor, peer_subscriber>;
 

@@ -2,6 +2,7 @@
 /// A node's replicas share its disk. Group 0 seldom writes, so its own state says little about that disk.
 #pragma once
 
+#include "messages/disk_space.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <algorithm>
@@ -25,8 +26,7 @@ inline void add_disk_state(peer_state& node, const peer_state& replica) {
   node.is_disk_full = node.is_disk_full || replica.is_disk_full;
   node.lacks_room = node.lacks_room || replica.lacks_room;
   for (const auto id : replica.full_disks)
-    if (const auto at = std::ranges::lower_bound(node.full_disks, id); at == node.full_disks.end() || *at != id)
-      node.full_disks.insert(at, id);
+    add_full_disk(node.full_disks, id);
 }
 
 } // namespace troupe::sharding

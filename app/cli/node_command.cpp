@@ -9,6 +9,7 @@
 #include "app/cli/node/node_log.hpp"
 #include "app/cli/node/pod.hpp"
 #include "app/cli/node/reloader.hpp"
+#include "app/cli/node/start_failure.hpp"
 #include "app/cli/node/stored_limit.hpp"
 #include "app/cli/stop_signals.hpp"
 #include "app/http/service.hpp"
@@ -421,10 +422,12 @@ exit_code run_node(node_settings settings, const configuration_reader& read_agai
                                + " MiB of memory, too little for the stacks of its threads; allow 256 MiB or more"};
     if (settings.is_pod && !prepare_pod(settings, stop))
       leave(false, settings.logs_as);
-    serve(settings, make_room_for_clients(settings.max_clients, other_descriptors_of(settings)), stop, changes);
+    const auto max_clients = make_room_for_clients(settings.max_clients, other_descriptors_of(settings));
+    start_when_room(settings, stop, [&] { serve(settings, max_clients, stop, changes); });
+    leave(false, settings.logs_as);
   } catch (const storage_error& fault) {
     code = exit_code::bad_data;
-    words = fault.what();
+    words = with_remedy(fault, settings);
   } catch (const join_error& fault) {
     code = fault.code;
     words = fault.words;

@@ -1,6 +1,7 @@
 #include "app/health/diagnosis.hpp"
 
 #include "actors/members/change.hpp"
+#include "actors/members/remedies.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -306,6 +307,10 @@ void diagnosis::check_contact(const member_health& one) {
   const auto id = one.member.id;
   const auto* link = own().link_to(id);
   const std::pair pair{std::min(self_, id), std::max(self_, id)};
+  std::vector<peer_id> voters;
+  for (const auto& each : members_)
+    if (each.member.role == member_role::voter)
+      voters.push_back(each.member.id);
   if (one.member.role == member_role::invited)
     problems_.push_back({"not_joined", id, node_name(id) + " is invited, and has not joined",
                          "start it with its ticket, or run troupe member remove " + std::to_string(id.value())});
@@ -316,7 +321,7 @@ void diagnosis::check_contact(const member_health& one) {
              + (one.silent_for ? "for " + rounded_time(*one.silent_for) : "since " + node_name(self_) + " started")
              + trouble_text(link),
          "start it; if it runs, check its log, its machine and the network to " + one.member.address
-             + "; if its disk is lost, see troupe member --help"});
+             + "; if its disk is lost, see troupe " + (is_replaceable(id, voters) ? "member" : "recover") + " --help"});
 }
 
 void diagnosis::check_disk(const member_health& one) {

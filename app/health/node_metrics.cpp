@@ -3,6 +3,7 @@
 #include "app/health/metric.hpp"
 #include "app/health/shard_status.hpp"
 #include "app/health/version.hpp"
+#include "messages/disk_space.hpp"
 
 #include <algorithm>
 
@@ -142,7 +143,7 @@ constexpr metric_row<node_status> node_metric_rows[] = {
      READ(s.peer.sync_pending_for), metric::microseconds},
     {"disk_free_bytes", "raft:raft_disk_free_bytes", "Room in the data directory's file system.",
      READ(s.disk_free_bytes)},
-    {"disk_full", "raft:raft_disk_full", "1 while this node's disk is full.", READ(s.peer.is_disk_full)},
+    {"disk_full", "raft:raft_disk_full", "1 while this node's disk is full.", READ(lacks_disk_space(s.peer))},
     // INFO's released name for this follows it.
     {"raft_can_vote", "raft:raft_can_vote", "0 while this node's damaged log waits for repair.", READ(s.peer.has_say)},
 

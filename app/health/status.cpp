@@ -5,6 +5,7 @@
 #include "app/health/placement_status.hpp"
 #include "app/health/shard_status.hpp"
 #include "app/health/version.hpp"
+#include "messages/disk_space.hpp"
 #include "messages/membership.hpp"
 
 #include <nlohmann/json.hpp>
@@ -171,7 +172,7 @@ std::string status_json(const node_status& status) {
   json["last"] = peer.last.value();
   json["log_start"] = peer.log_start.value();
   json["snapshot"] = {{"index", peer.snapshot.value()}, {"bytes", peer.snapshot_bytes}};
-  json["disk_full"] = peer.is_disk_full;
+  json["disk_full"] = lacks_disk_space(peer);
   json["can_vote"] = peer.has_say;
   json["has_say"] = peer.has_say;
   json["longest_leader_silence_us"] = microseconds(peer.longest_leader_silence);

@@ -230,6 +230,20 @@ TEST_CASE("A piece that cannot be stored is answered, and reception begins anew 
   CHECK(peer.says<snapshot_reply>().received_bytes == 0);
 }
 
+TEST_CASE("A snapshot that finds no room is tried ever more rarely (Z1)") {
+  lone_peer peer{1, 3, remembers({1}, 5)};
+  std::vector<int> tried_at_ms;
+  for (int ms = 0; ms < 30'000; ms += 50) {
+    peer.hears(sends_piece(at(4, 50), static_cast<std::uint64_t>(ms) + 1, 0, 6));
+    if (!std::exchange(peer.pieces, {}).empty()) {
+      tried_at_ms.push_back(ms);
+      peer.hears(reception_failed{{}, {at(4, 50), 7, 10}, "no room", true});
+    }
+    peer.wait(std::chrono::milliseconds{50});
+  }
+  CHECK(tried_at_ms == std::vector{0, 500, 1500, 3500, 7500, 15'500, 23'500});
+}
+
 TEST_CASE("A whole snapshot that cannot be made durable is answered, and the next is received like any (Z1)") {
   lone_peer peer{1, 3, remembers({1}, 5)};
   peer.hears(sends_piece(at(4, 50), 1, 0, 10));

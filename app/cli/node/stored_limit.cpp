@@ -35,6 +35,7 @@ std::optional<std::uint64_t> stored_limit::load() {
                         "damaged or unreadable; it holds only the limit of CONFIG SET maxmemory, so remove it, and "
                         "start with that limit as --max-memory",
                         damage::none};
+  sync_file(files_, path_);
   if (flag == flag_)
     return limit;
   if (limit != flag)

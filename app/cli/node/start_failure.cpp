@@ -1,0 +1,49 @@
+#include "app/cli/node/start_failure.hpp"
+
+#include "actors/log_quotes.hpp"
+#include "actors/logging.hpp"
+#include "actors/members/remedies.hpp"
+#include "messages/disk_space.hpp"
+#include "persistence/data_directory.hpp"
+
+#include <csignal>
+
+namespace troupe {
+
+namespace {
+
+std::optional<data_directory::content> sound_identity(const node_settings& settings) try {
+  return data_directory::read_identity(*real_file_system(), settings.data_directory);
+} catch (const std::runtime_error&) {
+  return std::nullopt;
+}
+
+} // namespace
+
+std::string with_remedy(const storage_error& fault, const node_settings& settings) {
+  if (fault.kind() == damage::none || fault.file() == settings.data_directory)
+    return fault.what();
+  const auto noted = sound_identity(settings);
+  const bool has_quorum =
+      noted ? is_replaceable(noted->node, noted->members) : settings.peers.size() >= 3 || settings.ticket;
+  return fault.what() + (". This node needs a sound data directory. " + lost_disk_remedy(settings.id, has_quorum));
+}
+
+void start_when_room(const node_settings& settings, stop_signals& signals, const std::function<void()>& start) {
+  for (auto pause = next_pause_for_room({});; pause = next_pause_for_room(pause)) {
+    try {
+      return start();
+    } catch (const io_error& failure) {
+      if (const auto noted = sound_identity(settings); !failure.is_lack_of_room() || !noted || !noted->has_log)
+        throw;
+      logs().warn("event=waiting_for_disk_space why={} remedy=\"free some space, but delete nothing in the data "
+                  "directory; the node then starts by itself\"",
+                  in_log_quotes(failure.what()));
+    }
+    const auto signal = signals.wait(std::chrono::ceil<std::chrono::milliseconds>(pause));
+    if (signal && signal->number != SIGHUP)
+      return logs().info("event=stopping signal={} sender={}", signal->number, signal->sender);
+  }
+}
+
+} // namespace troupe
