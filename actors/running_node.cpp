@@ -322,7 +322,13 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   log.identity = directory_->identity();
   log.must_exist = directory_->has_log();
   log.may_lose = directory_->can_be_repaired();
-  auto store = std::make_shared<log_storage>(files, directory_->log_path(), log);
+  if (options.may_defer_snapshots) // 2 GiB for each log. In a rebalance, a node has twice its usual data groups.
+    log.ample_bytes = (std::uint64_t{2} << 30) * (options.shards ? 1 + 2 * options.shards->options.replicas : 1);
+  auto first_log = log;
+  first_log.on_cached_writes = [] {
+    logs().info("event=cached_writes why=\"the file system refuses O_DIRECT; writes are as durable, but slower\"");
+  };
+  auto store = std::make_shared<log_storage>(files, directory_->log_path(), first_log);
   const auto replicas = options.shards ? open_replicas(files, directory_->path(), log) : nullptr;
   directory_->remember_log();
   log_recovery(options.self, *directory_, store->report());

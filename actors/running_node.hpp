@@ -40,6 +40,7 @@ struct node_options {
   tls::shared_credentials credentials; ///< See `load_credentials`.
   std::string data_directory;
   std::size_t segment_bytes = std::size_t{64} << 20;
+  bool may_defer_snapshots = false; ///< Under heavy load, while the disk has ample space.
   peer_options peer;
   placements where = placements::beside_links();
   /// Gives the start id, and on first use the data directory's identity. The caller draws it anew for each start:

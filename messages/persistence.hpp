@@ -20,6 +20,7 @@ struct persist {
 struct persisted {
   group_id group;
   write_id up_to;
+  bool has_ample_space = false; ///< See `storage`.
 };
 
 /// The disk has become so full that commands should not be appended any more, or is so no more.

@@ -2,8 +2,8 @@
 /// What persistence asks of an operating system: the seam below Troupe's log. The real one is in
 /// real_file_system.cpp; the simulator has one in memory that loses power.
 ///
-/// What is durable when: bytes after `sync_data` of their file; names (created, renamed, removed) after
-/// `sync_directory` of the directory they are in. Nothing else is, whatever a file system happens to do.
+/// What is durable when: bytes after `sync_data` of their file, or `write_durably`; names (created, renamed, removed)
+/// after `sync_directory` of the directory they are in. Nothing else is, whatever a file system happens to do.
 ///
 /// Errors: every call throws `io_error`. Interrupted and short transfers are continued inside; any other failure of a
 /// write or a sync is thrown and never retried, because after it nobody knows what the disk holds.
@@ -48,6 +48,20 @@ public:
 
   /// Writes one run of bytes.
   void write_at(std::uint64_t offset, std::string_view bytes) { write_at(offset, std::span{&bytes, 1}); }
+
+  /// Writes `bytes`, and makes them durable with the same call. Earlier writes may stay unsynced.
+  virtual void write_durably(std::uint64_t offset, std::string_view bytes) {
+    write_at(offset, bytes);
+    sync_data();
+  }
+
+  /// Offset, length and address of a direct write are multiples of this.
+  static constexpr std::size_t direct_block_bytes = 4096;
+
+  /// Lets later writes of this handle bypass the page cache (`O_DIRECT`). They must be aligned, and the handle must not
+  /// read any more. If the file system refuses, now or at a write, the handle falls back to the cache.
+  virtual void use_direct_writes() {}
+  [[nodiscard]] virtual bool has_direct_writes() const { return false; }
 
   /// Sets room aside up to `size_bytes`, so that writes up to there do not fail for lack of it; what was not written
   /// reads as zeros, and is not slower to sync than it must be. Extends the file. Throws `io_error`, with ENOSPC if
@@ -102,6 +116,9 @@ public:
   [[nodiscard]] virtual std::vector<std::string> list(const std::string& directory) = 0;
 
   [[nodiscard]] virtual bool exists(const std::string& path) = 0;
+
+  /// Returns how many bytes are free for this user where `path` lies; 0 if that is unknown.
+  [[nodiscard]] virtual std::uint64_t free_bytes(const std::string& /*path*/) { return 0; }
 
   /// Makes the directory and those above it that are missing, for their owner only (mode 0700). They are durable when
   /// this returns. So are those that existed, as far as this user may sync them.

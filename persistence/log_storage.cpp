@@ -63,7 +63,7 @@ recovered_group log_storage::recover(group_id group, std::size_t tail_bytes) {
 }
 
 void log_storage::submit(std::vector<log_write> writes, std::function<void()> done) {
-  write(std::move(writes));
+  write(std::move(writes), true);
   sync();
   if (is_holding()) // The disk is full. `done` is called once there is room, and the writes are durable.
     done_ = std::move(done);
@@ -71,12 +71,12 @@ void log_storage::submit(std::vector<log_write> writes, std::function<void()> do
     done();
 }
 
-void log_storage::write(std::vector<log_write> writes) {
+void log_storage::write(std::vector<log_write> writes, bool sync_follows) {
   check_usable();
   TROUPE_ASSERT(!is_holding(), "nothing is written while writes are held");
   failed_ = true; // Until it turns out well.
   unwritten_ = std::move(writes);
-  write_records();
+  write_records(sync_follows);
   failed_ = false;
 }
 
@@ -103,7 +103,7 @@ bool log_storage::save_votes() {
 }
 
 /// Puts the writes into the log, in order, up to the first record that there is no room for.
-void log_storage::write_records() {
+void log_storage::write_records(bool sync_follows) {
   for (auto& each : unwritten_)
     if (const auto vote = std::exchange(each.vote, std::nullopt))
       votes_.put(each.group, *vote);
@@ -115,7 +115,7 @@ void log_storage::write_records() {
     next_batch_ = 0;
   }
   repeat_starts();
-  if (!flush())
+  if (!flush(sync_follows))
     return;
   unsynced_.push_back(std::exchange(unwritten_, {})); // Until it is durable: the tail points into it.
   next_write_ = 0;
@@ -210,14 +210,12 @@ void log_storage::repeat_starts() {
 bool log_storage::make_room(std::uint64_t record_bytes) {
   if (is_segment_unnoted_ && !note_segment())
     return false;
-  if (!tail_.has_room(record_bytes))
-    return roll(record_bytes);
-  return !tail_.must_flush() || flush();
+  return tail_.has_room(record_bytes) || roll(record_bytes);
 }
 
 /// Hands the records to the file, behind the terms they rest on. False if there is no room.
-bool log_storage::flush() {
-  return !tail_.has_pending() || (save_votes() && tail_.flush());
+bool log_storage::flush(bool sync_follows) {
+  return !tail_.has_pending() || (save_votes() && tail_.flush(sync_follows));
 }
 
 /// False if there is no room.
@@ -226,6 +224,8 @@ bool log_storage::sync_segment() {
     return true;
   if (!tail_.sync())
     return false;
+  if (options_.on_cached_writes && !tail_.has_direct_writes())
+    std::exchange(options_.on_cached_writes, nullptr)();
   // The hint may lag behind, and does where it finds no room.
   static_cast<void>(if_room([this] { hint_->note(hint()); }));
   return true;
@@ -265,6 +265,7 @@ segment_header log_storage::next_header(std::uint32_t number, std::uint64_t size
 void log_storage::enter(const segment_header& header, std::unique_ptr<file> segment) {
   tail_.enter(header, std::move(segment));
   segments_[header.number] = std::make_shared<segment_in_use>(segment_in_use{header.salt});
+  has_ample_space_ = options_.ample_bytes != 0 && files_.free_bytes(directory_) >= options_.ample_bytes;
 }
 
 log_hint log_storage::hint() const {
@@ -310,7 +311,7 @@ std::optional<chore> log_storage::next_chore() {
   if (!next && hint_->unsynced() >= hint_sync_every)
     next = hint_->plan_sync();
   if (!next)
-    next = supply_.next_chore(tail_.end().offset, is_full());
+    next = supply_.next_chore(tail_.end().offset, is_full(), tail_.usual_sync_bytes() >= options_.large_sync_bytes);
   if (!next && is_holding())
     next = [] {}; // There is room again for the usual, and what is held is larger: its end is the time to try.
   // Old snapshots go with any chore: under load there are always segments to retire.
@@ -333,7 +334,7 @@ void log_storage::chore_done() {
     return;
   check_usable();
   failed_ = true;
-  write_records();
+  write_records(true);
   failed_ = false;
   sync();
   if (!is_holding() && done_)
@@ -356,7 +357,7 @@ std::optional<chore> log_storage::when_idle() {
 
 /// The segments that no group needs any more leave the log: first the hint knows, durably, then their names go.
 std::optional<chore> log_storage::retire_prefix() {
-  if (!may_retire_ || tail_.is_unsynced() || is_segment_unnoted_)
+  if (!may_retire_ || tail_.has_pending() || tail_.is_unsynced() || is_segment_unnoted_)
     return std::nullopt;
   const auto first = segments_.begin()->first;
   const auto needed = oldest_needed();

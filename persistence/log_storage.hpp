@@ -46,11 +46,17 @@ struct log_options {
   /// durable, instead of being refused (loss.hpp). What only an operator can have done, and can undo, is refused all
   /// the same.
   bool may_lose = false;
+  /// No zeros are written while syncs average this size: they would cost more than they gain.
+  std::uint64_t large_sync_bytes = std::uint64_t{16} << 10;
+  /// With so many free bytes on its disk, the log `has_ample_space`. 0: never.
+  std::uint64_t ample_bytes = 0;
+  /// Called once if the file system refuses direct writes.
+  std::function<void()> on_cached_writes = {};
 };
 
 /// The log of all groups of a node.
 ///
-/// Durability: see `storage`. Per `submit` the log costs one fdatasync, however many writes, groups and entries there
+/// Durability: see `storage`. Per `submit` the log costs one sync, however many writes, groups and entries there
 /// are; a changed term or vote costs one of the vote file more (again one for all groups); the last submit into a
 /// segment costs that segment's, the next one's header and the hint's. Terms and votes are durable before any entry
 /// written after them reaches the log file, so no log ever holds an entry of a term its peer has forgotten.
@@ -82,7 +88,8 @@ public:
 
   /// Hands `writes` to the file system. What it wrote is durable after the next `sync`. Syncs by itself in two cases
   /// only: terms and votes before log records that follow them, and a segment that is left for the next.
-  void write(std::vector<log_write> writes);
+  /// With `sync_follows`, the write may be synchronous, and spare that `sync` its system call.
+  void write(std::vector<log_write> writes, bool sync_follows = false);
 
   /// Makes everything written durable.
   void sync();
@@ -99,6 +106,9 @@ public:
   /// No spare can be made for lack of room and the current segment is half full, or the reserve is not whole. Until
   /// both are there again.
   [[nodiscard]] bool is_full() const override;
+
+  /// Measured whenever a segment is added.
+  [[nodiscard]] bool has_ample_space() const override { return has_ample_space_; }
 
   /// Are writes held for lack of room? They are neither durable nor readable yet, and nothing more may be written.
   [[nodiscard]] bool is_holding() const {
@@ -130,14 +140,14 @@ private:
   void create();
   void adopt(recovered_log log);
   [[nodiscard]] bool save_votes();
-  void write_records();
+  void write_records(bool sync_follows);
   [[nodiscard]] bool write_parts(log_write& write);
   [[nodiscard]] bool begin(group_id group, const log_start& start);
   [[nodiscard]] bool truncate(group_id group, log_index from);
   [[nodiscard]] bool append(group_id group, const entry_batch& batch);
   void repeat_starts();
   [[nodiscard]] bool make_room(std::uint64_t record_bytes);
-  [[nodiscard]] bool flush();
+  [[nodiscard]] bool flush(bool sync_follows = false);
   [[nodiscard]] bool sync_segment();
   [[nodiscard]] bool note_segment();
   [[nodiscard]] bool roll(std::uint64_t record_bytes);
@@ -193,6 +203,7 @@ private:
   /// The running chore owns these. It leaves those that found no room to the next chore.
   std::shared_ptr<std::vector<chore>> removals_under_way_ = std::make_shared<std::vector<chore>>();
   bool chore_running_ = false;
+  bool has_ample_space_ = false;
   bool failed_ = false;
 };
 

@@ -1,27 +1,16 @@
 #include "persistence/log_tail.hpp"
 
-#include "messages/mutant.hpp"
 #include "troupe/assert.hpp"
 
-#include <algorithm>
 #include <span>
 #include <utility>
 
 namespace troupe {
 
-namespace {
-
-/// Header, payload, trailer.
-constexpr std::size_t parts_of_record = 3;
-/// Parts of whole records that one call takes.
-constexpr std::size_t parts_at_once = file::most_parts / parts_of_record * parts_of_record;
-
-} // namespace
-
 void log_tail::take_up(const log_end& end, std::unique_ptr<file> segment) {
   end_ = end;
-  unsynced_at_ = pending_at_ = end_.offset;
-  segment_ = std::move(segment);
+  unsynced_at_ = end_.offset;
+  segment_.emplace(std::move(segment), end_.offset);
   synced_upto_ = end_.next_lsn - 1;
 }
 
@@ -29,12 +18,8 @@ void log_tail::enter(const segment_header& header, std::unique_ptr<file> segment
   TROUPE_ASSERT(parts_.empty(), "a segment is left as it will be, durable");
   end_.segment = header;
   end_.offset = segment_header_bytes;
-  unsynced_at_ = pending_at_ = end_.offset;
-  segment_ = std::move(segment);
-}
-
-bool log_tail::must_flush() const {
-  return parts_.size() - written_parts_ + parts_of_record > parts_at_once;
+  unsynced_at_ = end_.offset;
+  segment_.emplace(std::move(segment), end_.offset);
 }
 
 record_place log_tail::add(record_header header, std::string_view payload) {
@@ -61,26 +46,29 @@ record_place log_tail::add(const log_start& start, record_header header) {
   return add(header, {payload.data(), payload.size()});
 }
 
-bool log_tail::flush() {
-  while (has_pending()) {
-    const auto next = std::span{parts_}.subspan(written_parts_, std::min(parts_.size() - written_parts_, parts_at_once));
-    if (!if_room([&] { segment_->write_at(pending_at_, next); }))
-      return false;
-    for (const auto part : next)
-      pending_at_ += part.size();
-    written_parts_ += next.size();
-    unsynced_ = true;
+bool log_tail::flush(bool sync_follows) {
+  if (!has_pending())
+    return true;
+  if (!if_room([&] { segment_->append(std::span{parts_}.subspan(written_parts_), sync_follows); })) {
+    rewind();
+    return false;
   }
+  written_parts_ = parts_.size();
+  unsynced_ = true;
   return true;
+}
+
+void log_tail::rewind() {
+  written_parts_ = 0;
+  segment_->rewind();
 }
 
 bool log_tail::sync() {
   TROUPE_ASSERT(!has_pending(), "what is synced is written");
   if (!unsynced_)
     return true;
-  if (!TROUPE_MUTANT(P1_log) && !if_room([&] { segment_->sync_data(); })) {
-    written_parts_ = 0;
-    pending_at_ = unsynced_at_;
+  if (!if_room([&] { segment_->sync(); })) {
+    rewind();
     return false;
   }
   unsynced_ = false;
@@ -88,6 +76,7 @@ bool log_tail::sync() {
   headers_.clear();
   starts_.clear();
   written_parts_ = 0;
+  usual_sync_bytes_ = (7 * usual_sync_bytes_ + end_.offset - unsynced_at_) / 8;
   unsynced_at_ = end_.offset;
   synced_upto_ = end_.next_lsn - 1;
   return true;

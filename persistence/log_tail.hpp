@@ -2,12 +2,13 @@
 /// Where a log goes on: the segment in use, and the records on their way into it.
 ///
 /// A record gets its lsn, its place in the chain and its place in the segment when it is added. It is in the file after
-/// the next `flush`, in one gathered write with those before, and durable after the next `sync`.
+/// the next `flush`, in one write with those before, and durable after the next `sync`.
 ///
 /// The space is preallocated. Still, shared blocks, a quota or a file server can make a write or sync run out of it.
 /// Then the records stay pending, and the next `flush` writes them in the same places.
 #pragma once
 
+#include "persistence/block_appender.hpp"
 #include "persistence/file_system.hpp"
 #include "persistence/group_log.hpp"
 #include "persistence/record.hpp"
@@ -18,6 +19,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -40,10 +42,6 @@ public:
     return end_.offset + record_bytes <= end_.segment.size_bytes;
   }
 
-  /// Would one more record not fit into a gathered write? Then `flush` comes first, and not within a record: recovery
-  /// relies on a sector holding all of its share of a record, or none.
-  [[nodiscard]] bool must_flush() const;
-
   /// Adds a record, for which there must be room. Fills in what follows from its place; `payload` must stay until the
   /// next `sync` that succeeds.
   record_place add(record_header header, std::string_view payload);
@@ -53,8 +51,8 @@ public:
 
   /// Are there records that the file does not have?
   [[nodiscard]] bool has_pending() const { return written_parts_ < parts_.size(); }
-  /// False if there was no room: then there are still.
-  [[nodiscard]] bool flush();
+  /// False if there was no room: then there are still. With `sync_follows`, one system call may do both.
+  [[nodiscard]] bool flush(bool sync_follows);
 
   /// Was the segment written since its last sync?
   [[nodiscard]] bool is_unsynced() const { return unsynced_; }
@@ -64,15 +62,20 @@ public:
 
   /// The highest lsn known to be durable.
   [[nodiscard]] std::uint64_t synced_upto() const { return synced_upto_; }
+  /// Returns a moving average of the bytes that one sync has covered.
+  [[nodiscard]] std::uint64_t usual_sync_bytes() const { return usual_sync_bytes_; }
+  [[nodiscard]] bool has_direct_writes() const { return segment_->has_direct_writes(); }
 
 private:
+  void rewind();
+
   log_end end_;
-  std::unique_ptr<file> segment_;
+  std::optional<block_appender> segment_;
   bool unsynced_ = false;
   std::uint64_t synced_upto_ = 0;
-  /// Segment offsets of the first unsynced record and of the first unwritten one.
+  /// Segment offset of the first unsynced record.
   std::uint64_t unsynced_at_ = segment_header_bytes;
-  std::uint64_t pending_at_ = segment_header_bytes;
+  std::uint64_t usual_sync_bytes_ = 0;
   /// Of the records since the last sync.
   std::deque<std::array<char, record_header_bytes>> headers_;
   std::deque<std::array<char, start_payload_bytes>> starts_;

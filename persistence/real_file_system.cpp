@@ -114,9 +114,9 @@ std::size_t skip(std::vector<iovec>& parts, std::size_t at, std::size_t done) {
   return at;
 }
 
-/// After a short write, further calls write the rest.
+/// After a short write, further calls write the rest. `flags` are those of `pwritev2`.
 void write_whole(const descriptor& handle, const std::string& path, std::uint64_t offset,
-                 std::span<const std::string_view> parts) {
+                 std::span<const std::string_view> parts, int flags = 0) {
   std::vector<iovec> rest;
   rest.reserve(parts.size());
   for (const auto part : parts)
@@ -124,8 +124,10 @@ void write_whole(const descriptor& handle, const std::string& path, std::uint64_
       rest.push_back({const_cast<char*>(part.data()), part.size()});
   for (std::size_t at = 0; at < rest.size();) {
     const auto count = static_cast<int>(std::min(rest.size() - at, file::most_parts));
-    const auto put =
-        uninterrupted([&] { return ::pwritev(handle.number(), rest.data() + at, count, static_cast<off_t>(offset)); });
+    const auto put = uninterrupted([&] {
+      return flags == 0 ? ::pwritev(handle.number(), rest.data() + at, count, static_cast<off_t>(offset))
+                        : ::pwritev2(handle.number(), rest.data() + at, count, static_cast<off_t>(offset), flags);
+    });
     if (put <= 0)
       throw io_error{transfer("write", rest[at].iov_len, offset, "of"), path, put < 0 ? errno : EIO};
     offset += static_cast<std::uint64_t>(put);
@@ -186,8 +188,17 @@ public:
   }
 
   void write_at(std::uint64_t offset, std::span<const std::string_view> parts) override {
-    write_whole(handle_, path_, offset, parts);
+    if (!write_direct(offset, parts, 0))
+      write_whole(handle_, path_, offset, parts);
   }
+
+  void write_durably(std::uint64_t offset, std::string_view bytes) override {
+    if (!write_direct(offset, std::span{&bytes, 1}, RWF_DSYNC))
+      file::write_durably(offset, bytes);
+  }
+
+  void use_direct_writes() override { is_direct_ = is_direct_ || ::fcntl(handle_.number(), F_SETFL, O_DIRECT) == 0; }
+  bool has_direct_writes() const override { return is_direct_; }
 
   void allocate(std::uint64_t size_bytes) override {
     // Not posix_fallocate: where a file system cannot, that reads and writes block by block behind our back.
@@ -218,6 +229,8 @@ public:
   }
 
   void write_back(std::uint64_t offset, std::uint64_t bytes) override {
+    if (is_direct_)
+      return;
     // Sandboxes may lack the call. Without flags it does nothing, so its failure can hide no failed write.
     if (!can_write_back_)
       can_write_back_ = ::sync_file_range(handle_.number(), 0, 0, 0) == 0;
@@ -236,8 +249,24 @@ public:
   const std::string& path() const override { return path_; }
 
 private:
+  /// Returns false if the cache must take all of it. That also happens after a short write that ends within a sector.
+  bool write_direct(std::uint64_t offset, std::span<const std::string_view> parts, int flags) {
+    try {
+      if (is_direct_)
+        write_whole(handle_, path_, offset, parts, flags);
+    } catch (const io_error& failure) {
+      const auto number = failure.number(); // Sandboxes may lack the call, or forbid it.
+      const bool is_refused = number == EINVAL || number == EOPNOTSUPP || number == ENOSYS || number == EPERM;
+      if (!is_refused || ::fcntl(handle_.number(), F_SETFL, 0) != 0)
+        throw;
+      is_direct_ = false;
+    }
+    return is_direct_;
+  }
+
   std::string path_;
   descriptor handle_;
+  bool is_direct_ = false;
   std::optional<bool> can_write_back_; ///< Nothing until it was tried.
 };
 
@@ -321,6 +350,11 @@ public:
     if (errno != ENOENT && errno != ENOTDIR)
       throw io_error{"look for", path, errno};
     return false;
+  }
+
+  std::uint64_t free_bytes(const std::string& path) override {
+    struct statfs facts {};
+    return ::statfs(path.c_str(), &facts) == 0 ? facts.f_bavail * static_cast<std::uint64_t>(facts.f_frsize) : 0;
   }
 
   void make_directories(const std::string& path) override {

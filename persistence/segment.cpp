@@ -154,7 +154,8 @@ std::unique_ptr<file> make_segment(file_system& files, const std::string& direct
   switch (source) {
   case segment_source::prewritten:
     if (!make_draft(files, draft, header.size_bytes, [&](file& target) {
-          return write_zeros(target, 0, header.size_bytes, header.size_bytes) && put_header(target);
+          return write_zeros(target, 0, header.size_bytes, header.size_bytes)
+              && put_header(*files.open(draft, open_mode::update));
         }))
       return nullptr;
     break;

@@ -104,8 +104,10 @@ bool segment_supply::give_up_reserve() {
   return true;
 }
 
-std::optional<chore> segment_supply::next_chore(std::uint64_t used_bytes, bool is_urgent) {
+std::optional<chore> segment_supply::next_chore(std::uint64_t used_bytes, bool is_urgent, bool has_large_syncs) {
   TROUPE_ASSERT(!under_way_, "one chore at a time");
+  if (unfinished_spare_ && has_large_syncs && may_take_steps())
+    return std::nullopt;
   if (unfinished_spare_)
     return continue_spare(used_bytes);
   const auto is_soon =

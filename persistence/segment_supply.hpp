@@ -45,7 +45,8 @@ public:
   /// The chore that is due when `used_bytes` of the current segment are used: making what is missing of spare and
   /// reserve. After one that found no room there is none for a while, unless it `is_urgent`: then at the asker's pace.
   /// While there is room and a reserve, a spare of over 1 MiB takes many short chores. So the asker can pause between.
-  [[nodiscard]] std::optional<chore> next_chore(std::uint64_t used_bytes, bool is_urgent);
+  /// While `has_large_syncs`, those chores wait, and `make_next` allocates new files instead.
+  [[nodiscard]] std::optional<chore> next_chore(std::uint64_t used_bytes, bool is_urgent, bool has_large_syncs = false);
 
   /// A chore that takes segments [`first`, `behind`) out of the log, each atomically. It reuses them for a missing
   /// spare or reserve, or removes them. It may be interrupted at any point, so the log must need none of them.

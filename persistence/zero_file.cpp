@@ -18,7 +18,8 @@ static_assert(zeros_per_sync % file::write_back_bytes == 0);
 
 bool write_zeros(file& target, std::uint64_t from, std::uint64_t behind, std::uint64_t size_bytes) {
   // Never written. Without `const` it takes no room in the program file.
-  static std::array<char, file::write_back_bytes> most_zeros;
+  alignas(file::direct_block_bytes) static std::array<char, file::write_back_bytes> most_zeros;
+  target.use_direct_writes();
   const auto zeros =
       std::string_view{most_zeros.data(), most_zeros.size()}.substr(0, static_cast<std::size_t>(size_bytes));
   return if_room([&] {

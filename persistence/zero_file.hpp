@@ -12,6 +12,7 @@ namespace troupe {
 
 /// Writes zeros over the bytes [`from`, `behind`). Syncs after each MiB, and at the end of the file, which has
 /// `size_bytes`. `from` is a multiple of `file::write_back_bytes`. False if there is no room.
+/// `target` makes direct writes from then on.
 [[nodiscard]] bool write_zeros(file& target, std::uint64_t from, std::uint64_t behind, std::uint64_t size_bytes);
 
 /// Creates the file `draft` with room for `size_bytes`. Null, and nothing is left, if there is no room.

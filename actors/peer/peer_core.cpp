@@ -86,6 +86,7 @@ void peer_core::handle(raft_event::flush event) {
 }
 
 void peer_core::handle(const persisted& report) {
+  snapshots_.handle(report);
   if (const auto since = state_.disk.busy_since())
     latencies_.note_sync(*since, peer_.now);
   run_raft(report);

@@ -7,6 +7,7 @@
 namespace troupe {
 
 constexpr auto snapshot_retry_after = std::chrono::seconds{1};
+constexpr auto snapshot_is_recent_for = std::chrono::seconds{10};
 constexpr auto first_no_op_pause = std::chrono::seconds{1};
 constexpr auto longest_no_op_pause = std::chrono::minutes{5};
 
@@ -16,14 +17,22 @@ void snapshot_schedule::look() {
     ask_for_view(false);
   else if (counts_time_ && is_replay_too_long(peer_.state.options.snapshots, since_, newest().size_bytes))
     ask_for_view(false, true);
-  else if ((shrunk_at_ && since_.entries > 0)
-           || is_snapshot_due(peer_.state.options.snapshots, since_, newest().size_bytes))
+  else if ((shrunk_at_ && since_.entries > 0) || is_log_long())
     ask_for_view(peer_.copies.is_state_on_disk);
   else if (!is_busy_)
     pause_for_room_ = {}; // The snapshot that found no room is not needed any more.
   if (const auto offer = is_busy_ ? std::nullopt : std::exchange(offered_, {});
       offer && offer->index > newest().at.index)
     handle(state_view_taken{{}, offer->index, view_of(std::string{offer->state.view()})}); // It is at level 1.
+}
+
+// Load is heavy if a snapshot is due soon after the last one. It then waits, until the log has four times the length.
+bool snapshot_schedule::is_log_long() const {
+  const std::size_t factor = has_ample_space_ && peer_.now < is_recent_until_ ? 4 : 1;
+  const auto& policy = peer_.state.options.snapshots;
+  return is_snapshot_due(policy, since_, newest().size_bytes)
+      && (since_.bytes / factor >= policy.log_bytes || since_.entries / factor >= policy.log_entries
+          || since_.bytes >= policy.most_log_bytes);
 }
 
 // A follower that does not answer needs nothing yet.
@@ -112,6 +121,7 @@ snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& 
     return {};
   }
   pause_for_room_ = {};
+  is_recent_until_ = peer_.now + snapshot_is_recent_for;
   peer_.log(fact::weight::info, "event=snapshot index=", index, " bytes=", report.what.size_bytes);
   if (!omits_state_)
     peer_.copies.newest = report.what;

@@ -23,6 +23,7 @@ public:
   /// Begins a snapshot, if one is due or offered.
   void look();
   void handle(const applied& report);
+  void handle(const persisted& report) { has_ample_space_ = report.has_ample_space; }
   /// While another snapshot is under way, the newest offer waits.
   void handle(const take_snapshot& offer);
   void handle(const state_view_taken& taken);
@@ -53,6 +54,7 @@ private:
 
   [[nodiscard]] snapshot_mark newest() const { return peer_.state.snapshot.value_or(snapshot_mark{}); }
   bool ask_for_view(bool omits_state, bool is_urgent = false);
+  [[nodiscard]] bool is_log_long() const;
   [[nodiscard]] bool is_copy_needed() const;
   void note_size(std::uint64_t state_bytes);
   [[nodiscard]] std::optional<forgetting> plan_compaction();
@@ -77,6 +79,8 @@ private:
   duration no_op_pause_{}; ///< Behind the one that is due.
   forgetting planned_;
   std::optional<take_snapshot> offered_;
+  bool has_ample_space_ = false;
+  instant is_recent_until_ = instant::min(); ///< Of the last snapshot that this peer wrote.
   instant retries_at_{};
   duration pause_for_room_{};
   std::map<peer_id, sending> sending_;

@@ -170,7 +170,7 @@ private:
       // A report covers all earlier writes of its group. So only the last of a run from one writer is reported.
       const bool is_last = i + 1 == done.size() || done[i + 1].group != done[i].group || done[i + 1].to != done[i].to;
       if (is_last)
-        send(done[i].to, persisted{done[i].group, done[i].id});
+        send(done[i].to, persisted{done[i].group, done[i].id, store_->has_ample_space()});
     }
     guarded([&] { answer_recoveries(); });
     submit_group();

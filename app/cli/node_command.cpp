@@ -228,6 +228,7 @@ node_options options_of(const node_settings& settings) {
   const auto directory = std::filesystem::absolute(settings.data_directory, gone);
   options.data_directory = gone ? settings.data_directory : directory.string();
   options.segment_bytes = settings.segment_bytes;
+  options.may_defer_snapshots = settings.has_default_snapshots;
   if (settings.has_applier_thread)
     options.where.applier = placement::detached;
   options.peer = settings.peer;

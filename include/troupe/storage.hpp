@@ -180,6 +180,10 @@ public:
   /// Called once per pause, after some milliseconds without a submit under way. May return work for another thread,
   /// like a chore, that nobody waits for.
   [[nodiscard]] virtual std::optional<chore> when_idle() { return std::nullopt; }
+
+  /// Whether a log of four times the usual length would easily fit. If so, peers take snapshots more rarely under heavy
+  /// load. The persister asks after each completion, so it must not block.
+  [[nodiscard]] virtual bool has_ample_space() const { return false; }
 };
 
 } // namespace troupe

@@ -73,7 +73,8 @@ struct simulated_disk::inode {
       const auto within = static_cast<std::size_t>(offset % sector_bytes);
       const auto part = bytes.substr(0, sector_bytes - within);
       const auto before = at(number);
-      if (before || !is_zero(part) || unsaved.contains(number)) {
+      const bool differs = before ? std::memcmp(before->data() + within, part.data(), part.size()) != 0 : !is_zero(part);
+      if (differs || unsaved.contains(number)) {
         auto content = before ? *before : block{};
         std::copy(part.begin(), part.end(), content.begin() + static_cast<std::ptrdiff_t>(within));
         put_sector(number, std::make_shared<const block>(content));
@@ -98,10 +99,9 @@ struct simulated_disk::inode {
     return static_cast<std::size_t>(count);
   }
 
-  void sync() {
-    for (auto& [number, versions] : unsynced)
-      synced[number] = std::move(versions.back());
-    unsynced.clear();
+  void sync(std::uint64_t first = 0, std::uint64_t end = ~std::uint64_t{0}) {
+    for (auto each = unsynced.lower_bound(first); each != unsynced.end() && each->first < end; each = unsynced.erase(each))
+      synced[each->first] = std::move(each->second.back());
     synced_size = size;
   }
 
@@ -147,6 +147,8 @@ public:
     std::uint64_t bytes_of_all = 0;
     for (const auto part : parts)
       bytes_of_all += part.size();
+    if (is_direct_ && (offset | bytes_of_all) % direct_block_bytes != 0)
+      throw io_error{"write unaligned bytes directly to", path_, EINVAL};
     const auto others = content_->to_unshare(offset, bytes_of_all);
     disk_.require_room(std::max(content_->size, offset + bytes_of_all) - content_->size + others.size() * block_bytes,
                        path_);
@@ -169,6 +171,15 @@ public:
     }
   }
 
+  /// Syncs only the sectors that it writes.
+  void write_durably(std::uint64_t offset, std::string_view bytes) override {
+    file::write_at(offset, bytes);
+    sync_sectors(offset / sector_bytes, (offset + bytes.size() + sector_bytes - 1) / sector_bytes);
+  }
+
+  void use_direct_writes() override { is_direct_ = true; }
+  bool has_direct_writes() const override { return is_direct_; }
+
   void allocate(std::uint64_t size_bytes) override {
     require_alive("allocate room for");
     if (size_bytes > content_->size)
@@ -177,7 +188,9 @@ public:
 
   bool is_overwritten_in_place() override { return content_->unshared.size() == content_->shared_blocks; }
 
-  void sync_data() override {
+  void sync_data() override { sync_sectors(0, ~std::uint64_t{0}); }
+
+  void sync_sectors(std::uint64_t first, std::uint64_t end) {
     require_alive("sync");
     try {
       disk_.about_to(operation::sync, path_);
@@ -187,7 +200,7 @@ public:
     }
     ++disk_.counters_.syncs;
     if (!disk_.lies_)
-      content_->sync();
+      content_->sync(first, end);
   }
 
   std::uint64_t size() const override {
@@ -208,6 +221,7 @@ private:
   std::shared_ptr<inode> content_;
   std::uint64_t era_;
   bool writable_;
+  bool is_direct_ = false;
 };
 
 class simulated_disk::simulated_lock final : public file_lock {

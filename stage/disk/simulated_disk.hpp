@@ -16,6 +16,7 @@
 
 #include "persistence/file_system.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <functional>
@@ -69,6 +70,9 @@ public:
   void remove(const std::string& path) override;
   [[nodiscard]] std::vector<std::string> list(const std::string& directory) override;
   [[nodiscard]] bool exists(const std::string& path) override;
+  [[nodiscard]] std::uint64_t free_bytes(const std::string&) override {
+    return capacity_bytes_ - std::min(capacity_bytes_, used_bytes());
+  }
   void make_directories(const std::string& path) override;
   void sync_directory(const std::string& path) override;
   [[nodiscard]] std::unique_ptr<file_lock> lock(const std::string& path) override;

@@ -69,6 +69,27 @@ TEST_CASE_FIXTURE(scheduled_leader, "A snapshot that was not written is tried ag
   CHECK(std::holds_alternative<take_state_view>(only<applier_request>()));
 }
 
+TEST_CASE_FIXTURE(scheduled_leader, "With ample space, a snapshot that is due soon after the last one waits") {
+  schedule.handle(persisted{{}, {}, true});
+  CHECK_FALSE(snapshot_at(5));
+  apply(24);
+  CHECK(actions() == 0);
+  SUBCASE("for four times the entries") {
+    apply(25);
+  }
+  SUBCASE("for ten seconds") {
+    context.now += 10s;
+  }
+  SUBCASE("while the space lasts") {
+    schedule.handle(persisted{});
+  }
+  SUBCASE("unless commands are slow") {
+    schedule.handle(applied{.group = {}, .up_to = log_index{24}, .took = 1s});
+  }
+  schedule.look();
+  CHECK(std::holds_alternative<take_state_view>(only<applier_request>()));
+}
+
 TEST_CASE_FIXTURE(timed_leader, "Slow commands make a snapshot due, and their time counts once") {
   apply(1, 300ms);
   CHECK(actions() == 0);

@@ -202,14 +202,15 @@ TEST_CASE("E1: term and vote change together or not at all, whichever sectors su
   }
 }
 
-TEST_CASE("P2: more records at once than one call of the operating system takes are torn between records only") {
+TEST_CASE("P2: records of two writes before one sync are torn between records only") {
   simulated_disk disk{1};
   std::vector<log_write> writes{voting(group_id{0}, 1)};
   for (std::uint64_t index = 1; index <= 1200; ++index)
     writes.push_back(appending(group_id{0}, {batch(1, index, {std::string(index % 7 * 20, 'x')})}));
   {
     log_storage log{disk, "d/log", small_segments(1 << 20)};
-    log.write(writes);
+    log.write({writes.begin(), writes.begin() + 350});
+    log.write({writes.begin() + 350, writes.end()});
   }
   // The worst a crash can do: sectors that two calls wrote have what the first of them wrote, all others survive.
   std::size_t torn = 0;

@@ -50,6 +50,7 @@ int number_of(fault what) {
   switch (what) {
   case fault::no_space: return ENOSPC;
   case fault::interrupted: return EINTR;
+  case fault::refused: return EINVAL;
   default: return EIO;
   }
 }
@@ -134,6 +135,7 @@ const char* name_of(fault what) {
   case fault::io_error: return "EIO";
   case fault::no_space: return "ENOSPC";
   case fault::interrupted: return "EINTR";
+  case fault::refused: return "EINVAL";
   case fault::cut_short: return "cut short";
   case fault::torn: return "half done, then EIO";
   }
@@ -202,6 +204,11 @@ int open(const char* path, int flags, ...) {
 
 ssize_t pwritev(int file, const iovec* from, int count, off_t offset) {
   return troupe::test::write(file, from, count, offset);
+}
+
+ssize_t pwritev2(int file, const iovec* from, int count, off_t offset, int) {
+  const auto written = troupe::test::write(file, from, count, offset);
+  return written < 0 || fdatasync(file) != 0 ? -1 : written;
 }
 
 ssize_t pread(int file, void* into, size_t size, off_t offset) {

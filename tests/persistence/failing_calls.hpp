@@ -31,6 +31,7 @@ enum class fault {
   interrupted, ///< EINTR, and nothing is done.
   cut_short,   ///< About half of it is done, which is no error.
   torn,        ///< About half of it is done, and the next call of its kind fails with EIO.
+  refused,     ///< EINVAL, as for a direct write that the file system does not take.
 };
 
 [[nodiscard]] const char* name_of(system_call which);

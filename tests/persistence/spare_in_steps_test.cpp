@@ -41,7 +41,8 @@ struct growing_log {
   }
 
   simulated_disk disk{1};
-  log_storage log{disk, "d/log", small_segments(segment_bytes)};
+  log_storage log{
+      disk, "d/log", {.segment_bytes = segment_bytes, .identity = owner, .large_sync_bytes = segment_bytes}};
   std::uint64_t last = 0;
 };
 

@@ -25,9 +25,7 @@ struct background_work {
   }
 
   /// False if there is no room.
-  [[nodiscard]] bool writes(bool is_snapshot) const {
-    if (!is_snapshot)
-      return prepare_zeros(*files, path(), steps * file::write_back_bytes);
+  [[nodiscard]] bool writes() const {
     try {
       const auto sink = create_snapshot_file(*files, path(), path() + ".tmp", {});
       sink->append(std::string(steps * file::write_back_bytes, 'x'));
@@ -45,30 +43,27 @@ struct background_work {
 
 } // namespace
 
-TEST_CASE("Snapshots and zeros are written back step by step, and no file is used if a step fails") {
-  for (const bool is_snapshot : {false, true}) {
-    CAPTURE(is_snapshot);
-    const background_work work;
-    note_calls();
-    REQUIRE(work.writes(is_snapshot));
-    const auto& calls = noted_calls();
-    CHECK_GE(std::ranges::count(calls, system_call::write_back), steps - 2);
-    const auto first = static_cast<std::size_t>(std::ranges::find(calls, system_call::write_back) - calls.begin()) + 1;
-    work.files->remove(work.path());
+TEST_CASE("Snapshots are written back step by step, and no file is used if a step fails") {
+  const background_work work;
+  note_calls();
+  REQUIRE(work.writes());
+  const auto& calls = noted_calls();
+  CHECK_GE(std::ranges::count(calls, system_call::write_back), steps - 2);
+  const auto first = static_cast<std::size_t>(std::ranges::find(calls, system_call::write_back) - calls.begin()) + 1;
+  work.files->remove(work.path());
 
-    fail_call(first, fault::io_error); // That one only asks whether the system has the call.
-    CHECK(work.writes(is_snapshot));
-    CHECK(has_failed());
-    work.files->remove(work.path());
+  fail_call(first, fault::io_error); // That one only asks whether the system has the call.
+  CHECK(work.writes());
+  CHECK(has_failed());
+  work.files->remove(work.path());
 
-    fail_call(first + 1, fault::no_space);
-    CHECK_FALSE(work.writes(is_snapshot));
-    CHECK(work.files->list(work.directory).empty());
+  fail_call(first + 1, fault::no_space);
+  CHECK_FALSE(work.writes());
+  CHECK(work.files->list(work.directory).empty());
 
-    fail_call(first + 1, fault::io_error);
-    CHECK_THROWS_AS(static_cast<void>(work.writes(is_snapshot)), io_error);
-    CHECK_FALSE(work.files->exists(work.path()));
-  }
+  fail_call(first + 1, fault::io_error);
+  CHECK_THROWS_AS(static_cast<void>(work.writes()), io_error);
+  CHECK_FALSE(work.files->exists(work.path()));
 }
 
 } // namespace troupe::test::write_back_test

@@ -10,6 +10,7 @@
 //   /tmp/d.short         while it exists, pwrite and pwritev write about half of what they are given
 //   /tmp/d.undo          a directory: what files held before writes that are not synced is noted there
 //
+// A synchronous write counts as a write and a sync.
 // disk_faults.hpp and power_failure.hpp are the other end.
 
 #include "tests/process/undo_journal.hpp"
@@ -25,6 +26,7 @@
 #include <cstdlib>
 #include <ctime>
 #include <mutex>
+#include <span>
 #include <vector>
 
 namespace {
@@ -85,11 +87,15 @@ public:
   void note_write(int file, std::uint64_t offset, std::uint64_t length) const {
     if (number_ < 0)
       return;
-    std::vector<char> before(length);
+    constexpr std::size_t block = 4096; // The file may be open for direct writes.
+    std::vector<char> room(length + block);
+    const std::span before{room.data() + (block - reinterpret_cast<std::uintptr_t>(room.data()) % block), length};
     ssize_t got = 1;
     std::uint64_t kept = 0;
     for (; got > 0 && kept < length; kept += static_cast<std::uint64_t>(got))
-      got = ::pread(file, before.data() + kept, length - kept, static_cast<off_t>(offset + kept));
+      got = std::max<ssize_t>(0, ::pread(file, before.data() + kept, length - kept, static_cast<off_t>(offset + kept)));
+    if (kept == 0 && (::fcntl(file, F_GETFL) & O_DIRECT) != 0)
+      return; // Unaligned, so the write is refused, too.
     add({troupe::undo::entry::kind::write, offset, length, kept}, before.data());
   }
 
@@ -199,6 +205,12 @@ ssize_t pwrite64(int file, const void* from, size_t size, off_t offset) {
 
 ssize_t pwritev(int file, const iovec* from, int count, off_t offset) {
   return write(file, from, count, offset);
+}
+
+// Troupe's only flag is RWF_DSYNC.
+ssize_t pwritev2(int file, const iovec* from, int count, off_t offset, int) {
+  const auto written = write(file, from, count, offset);
+  return written < 0 || fdatasync(file) != 0 ? -1 : written;
 }
 
 ssize_t pwritev64(int file, const iovec* from, int count, off_t offset) {

@@ -69,6 +69,7 @@ struct node_settings {
   std::uint64_t max_memory = 0;     ///< Bytes that the process may take up; 0: no bound.
   bool has_memory_backstop = true;
   bool is_log_window_given = false; ///< Otherwise it shrinks on a small node.
+  bool has_default_snapshots = true; ///< No setting for snapshots is given.
   std::string max_memory_policy = "noeviction";
   std::uint64_t max_input_all = 0;  ///< Commands of all of them that are not whole or wait for earlier ones, in bytes.
   std::uint64_t max_output_all = 0; ///< Replies that all of them have not taken, in bytes.
