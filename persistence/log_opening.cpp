@@ -72,6 +72,8 @@ log_storage::log_storage(file_system& files, std::string directory, log_options 
   remove_leftovers(files_, directory_, log.report); // Before more is written: they take room.
   if (report_.lost)
     cut_log(files_, directory_, log, *hint_, *report_.lost);
+  for (const auto& [number, salt] : log.salts) // Never retried: only a new start finds out what a failure has left.
+    sync_file(files_, directory_ + "/" + segment_name(number));
   if (log.end)
     with_reserve(files_, directory_, [&] { make_durable(files_, directory_, log); });
   tidy_snapshots(); // Not before the starts in the log are durable that have no use for them.
@@ -183,15 +185,19 @@ bool log_storage::is_without_beginning(group_id group) const {
       && std::count(report_.lost->without_beginning.begin(), report_.lost->without_beginning.end(), group) > 0;
 }
 
-/// Writes down, durably, where groups begin anew.
+/// Writes down, durably, where groups begin anew, or begin after skipped damage.
 void log_storage::begin_anew() {
+  if (report_.skipped)
+    for (const auto& [group, log] : groups_)
+      if (log.start_segment() != 0)
+        beginnings_[group] = log.start();
   for (const auto& [group, start] : std::exchange(beginnings_, {})) {
     if (!make_room(record_bytes(start_payload_bytes)))
       throw io_error{"make a segment of the log in", directory_, ENOSPC};
     record_header header;
     header.group = group;
-    header.voids = true;
-    groups_[group].begin(start, true, tail_.add(start, header).segment);
+    header.voids = !report_.skipped;
+    groups_[group].begin(start, header.voids, tail_.add(start, header).segment);
   }
   if (!flush() || !sync_segment())
     throw io_error{"write where the log begins anew in", directory_, ENOSPC};

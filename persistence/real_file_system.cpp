@@ -224,8 +224,13 @@ public:
   void sync_data() override {
     // Never tried again after a failure: the kernel may have dropped the pages and would then report success. An
     // interrupted fdatasync is a failure too.
-    if (::fdatasync(handle_.number()) != 0)
-      throw io_error{"sync", path_, errno};
+    if (::fdatasync(handle_.number()) == 0)
+      return;
+    const auto number = errno;
+    // Nobody rewrites a file that was only read. So the next start must verify what the disk has, not the cache.
+    if ((::fcntl(handle_.number(), F_GETFL) & O_ACCMODE) == O_RDONLY)
+      static_cast<void>(::posix_fadvise(handle_.number(), 0, 0, POSIX_FADV_DONTNEED));
+    throw io_error{"sync", path_, number};
   }
 
   void write_back(std::uint64_t offset, std::uint64_t bytes) override {

@@ -39,9 +39,6 @@ void undo_torn_write(file_system& files, const std::string& directory, const rec
 }
 
 void make_durable(file_system& files, const std::string& directory, const recovered_log& log) {
-  for (const auto& [number, salt] : log.salts)
-    if (number != log.end->segment.number)
-      sync_file(files, directory + "/" + segment_name(number));
   const auto segment = files.open(directory + "/" + segment_name(log.end->segment.number), open_mode::update);
   if (!log.unproven.bytes.empty())
     segment->write_at(log.unproven.offset, log.unproven.bytes);

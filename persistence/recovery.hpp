@@ -137,8 +137,8 @@ struct recovered_log {
 /// The log has a segment, and `hint` is its hint, written again.
 void undo_torn_write(file_system& files, const std::string& directory, const recovered_log& log, hint_file& hint);
 
-/// Makes durable what was read: writes the unproven records again, and syncs all segments and names. A process that
-/// ended leaves writes in the machine's memory that look like any other.
+/// Makes durable what was read: writes the unproven records again, and syncs them and the names. A process that ended
+/// leaves writes in the machine's memory that look like any other.
 void make_durable(file_system& files, const std::string& directory, const recovered_log& log);
 
 /// Removes files that an earlier process left unfinished, or that had left the log.

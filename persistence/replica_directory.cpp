@@ -11,9 +11,14 @@ namespace troupe {
 namespace {
 
 constexpr std::uint64_t replica_list_format = 1;
+constexpr std::size_t list_room_bytes = 16384;
 
 std::string replica_list_path(const std::string& data_directory) {
   return data_directory + "/groups/list";
+}
+
+std::string list_room_path(const std::string& data_directory) {
+  return data_directory + "/groups.room";
 }
 
 bool is_group_name(const std::string& name) {
@@ -42,6 +47,7 @@ replica_directory::replica_directory(file_system& files, const std::string& data
     if (is_group_name(name) && std::ranges::none_of(list_.replicas, is_it))
       remove_files(std::string{groups}.append("/").append(name));
   }
+  finish_removals();
 }
 
 replica_list replica_directory::read_list(file_system& files, const std::string& data_directory) {
@@ -82,14 +88,19 @@ std::shared_ptr<storage> replica_directory::create(group_id group, const std::ve
   auto next = list_;
   next.highest = std::max(next.highest, group);
   next.replicas[group] = members;
+  // Half a replica would take what room there is. One that the list on disk names is whole, and must stay.
+  const auto remove_unfinished = [&] {
+    if (files_.exists(path) && !read_list(files_, data_directory_).replicas.contains(group))
+      remove_files(path);
+  };
+  remove_unfinished();
   try {
     auto made = make_(group, path, options);
     save(std::move(next));
     return made;
   } catch (const io_error& failure) {
-    // Half a replica would take what room there is. One that the list on disk names is whole, and must stay.
-    if (failure.is_lack_of_room() && !read_list(files_, data_directory_).replicas.contains(group))
-      remove_files(path);
+    if (failure.is_lack_of_room())
+      remove_unfinished();
     throw;
   }
 }
@@ -98,7 +109,8 @@ void replica_directory::remove(group_id group) {
   auto next = list_;
   next.replicas.erase(group);
   const auto path = path_of(data_directory_, group);
-  // The new list needs room. A listed replica does without these two files.
+  // The new list needs room. A listed replica does without its spare and reserve.
+  discard_file(files_, list_room_path(data_directory_));
   discard_file(files_, spare_path(path));
   discard_file(files_, reserve_path(path));
   unless_full([&] { files_.sync_directory(path); });
@@ -110,6 +122,8 @@ void replica_directory::remove(group_id group) {
 void replica_directory::finish_removals() {
   for (; !unlisted_.empty(); unlisted_.pop_back())
     remove_files(path_of(data_directory_, unlisted_.back()));
+  if (const auto room = list_room_path(data_directory_); !files_.exists(room))
+    unless_full([&] { replace_durably(files_, room, std::string(list_room_bytes, '\0')); });
 }
 
 void replica_directory::save(replica_list next) {

@@ -3,6 +3,7 @@
 ///
 ///     DIR/groups/list    which replicas there are; replaced as a whole
 ///     DIR/groups/ID/     one replica, laid out as DIR/log/
+///     DIR/groups.room    zeros, removed to make room for a shorter list
 ///
 /// `list` holds varints (messages/numbers.hpp), and then the CRC-32C of them all as a u32:
 ///
@@ -40,7 +41,7 @@ public:
   [[nodiscard]] std::shared_ptr<storage> create(group_id group, const std::vector<group_member>& members);
   /// Unlists a replica, and then removes its files. Its storage must be closed.
   void remove(group_id group);
-  /// Removes the files that `remove` has left for lack of room.
+  /// Removes the files that `remove` has left for lack of room. Then sets room aside for the next `remove`.
   void finish_removals();
 
   /// Reads the list, and changes nothing.

@@ -52,7 +52,6 @@ bool skipped_damage::cover(file_system& files, const std::string& directory, con
       return false;
     for (const auto& each : snapshots.find(damaged.first).whole)
       if (each.at.index >= damaged.second && each.at.index.next() >= first && continues_snapshot(entries, each.at)) {
-        // No record holds this start. Placed in the first segment, it is written before any segment leaves the log.
         entries.begin({each.at, each.time, each.at.index}, false, log.salts.begin()->first);
         return true;
       }

@@ -22,7 +22,7 @@ public:
   void note_gap();
   void note_good(const record_header& header);
 
-  /// Lets each group's log begin after its damage, at a sound snapshot. Changes nothing on the disk.
+  /// Lets each group's log begin after its damage, at a sound snapshot. The caller writes these starts.
   /// Returns false if a group lacks such a snapshot; `log` is useless then.
   [[nodiscard]] bool cover(file_system& files, const std::string& directory, const disk_identity& owner,
                            recovered_log& log) const;

@@ -118,6 +118,19 @@ TEST_CASE("needless damage: a record that no sound snapshot replaces is refused,
   }
 }
 
+TEST_CASE("needless damage: it stays needless when a new leader replaces the entries after the snapshot") {
+  const log_with_snapshots sound;
+  const auto disk = sound.copy();
+  flip_bit_at(*disk, path(sound.find(60).first), sound.find(60).second - 40);
+  {
+    log_storage log{*disk, "d/log", small_segments()};
+    CHECK(log.report().skipped);
+    submit(log, {voting(g0, 2), {g0, std::nullopt, log_index{61}, {batch(2, 61, {"new"})}}});
+  }
+  log_storage log{*disk, "d/log", small_segments()};
+  CHECK(contents(log, 0).entries == std::vector<model_entry>{{2, "new"}});
+}
+
 TEST_CASE("needless damage: a record of unknown content may be the last of an idle group") {
   simulated_disk disk{1};
   {

@@ -74,12 +74,26 @@ TEST_CASE("no space: segments leave the log although no file can be renamed") {
   CHECK(disk.list("d/log") == std::vector<std::string>{segment_name(4), "hint", "snapshots", "votes"});
 }
 
+TEST_CASE("no space: a replica is created in the end, whichever calls have failed before") {
+  for (std::uint64_t seed = 1; seed <= 100; ++seed) {
+    CAPTURE(seed);
+    simulated_disk disk{seed};
+    replica_directory replicas{disk, "d", small_segments()};
+    disk.on_call(without_space(
+        disk, [random = std::mt19937_64{seed}](const std::string&) mutable { return random() % 12 == 0; }));
+    while (replicas.list().replicas.empty())
+      unless_full([&] { static_cast<void>(replicas.create(g1, {{peer_id{1}}})); });
+    disk.crash();
+    CHECK(replica_directory(disk, "d", small_segments()).open(g1));
+  }
+}
+
 TEST_CASE("no space: a replica is deleted from a disk without a free byte, whichever call fails once") {
   for (int failing = 0; failing < 20; ++failing) {
     CAPTURE(failing);
     simulated_disk disk{1};
     replica_directory replicas{disk, "d", small_segments()};
-    run_chores(*std::dynamic_pointer_cast<log_storage>(replicas.create(g1, {{peer_id{1}}})));
+    REQUIRE(replicas.create(g1, {{peer_id{1}}})); // It has no reserve.
     disk.limit_to(disk.used_bytes());
     disk.on_call(without_space(disk, [left = failing](const std::string&) mutable { return --left == 0; }));
     if (!if_room([&] { replicas.remove(g1); }))

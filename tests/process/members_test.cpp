@@ -70,7 +70,7 @@ TEST_CASE("members: a lone founder that has lost its disk does not go on as a se
   all.node(1).process.reset();
   all.node(1).data_directory += "-empty";
   for (int start = 0; start < 2; ++start)
-    require_end(run_to_end(all.cluster.flags(all.node(1))), 5, "troupe member replace");
+    require_end(run_to_end(all.cluster.flags(all.node(1))), 5, "troupe recover");
 }
 
 TEST_CASE("members: a learner that is moved while it is stopped listens at its new address") {

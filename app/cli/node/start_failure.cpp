@@ -7,6 +7,7 @@
 #include "persistence/data_directory.hpp"
 
 #include <csignal>
+#include <filesystem>
 
 namespace troupe {
 
@@ -16,6 +17,19 @@ std::optional<data_directory::content> sound_identity(const node_settings& setti
   return data_directory::read_identity(*real_file_system(), settings.data_directory);
 } catch (const std::runtime_error&) {
   return std::nullopt;
+}
+
+/// A start removes them, too, but only after it has written other files.
+void discard_unfinished_snapshots(const std::string& directory) try {
+  const auto files = real_file_system();
+  const auto lock = files->lock(directory + "/LOCK");
+  using std::filesystem::directory_options;
+  for (const auto& each :
+       std::filesystem::recursive_directory_iterator{directory, directory_options::skip_permission_denied})
+    if (lock && each.path().extension() == ".tmp" && each.path().parent_path().filename() == "snapshots")
+      discard_file(*files, each.path());
+} catch (const std::runtime_error&) {
+  // The next try reports what is wrong.
 }
 
 } // namespace
@@ -40,6 +54,7 @@ void start_when_room(const node_settings& settings, stop_signals& signals, const
                   "directory; the node then starts by itself\"",
                   in_log_quotes(failure.what()));
     }
+    discard_unfinished_snapshots(settings.data_directory);
     const auto signal = signals.wait(std::chrono::ceil<std::chrono::milliseconds>(pause));
     if (signal && signal->number != SIGHUP)
       return logs().info("event=stopping signal={} sender={}", signal->number, signal->sender);
