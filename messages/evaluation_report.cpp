@@ -15,6 +15,8 @@ forward forward_about_evaluation(const envelope& about, bool is_kill, const eval
   std::string content;
   put_numbers(content, is_kill, report.term, report.number, report.age / std::chrono::microseconds{1}, report.is_killed,
               report.phase);
+  if (!is_kill && !report.label.empty())
+    put_bytes(content, report.label);
   return make_forward(about, forwarded::about_evaluation{content});
 }
 
@@ -25,6 +27,8 @@ std::optional<evaluation_report> read_about_evaluation(const envelope& about, bo
   const bool says_kill = in.next<bool>();
   std::uint64_t age = 0;
   in.take(report.term, report.number, age, report.is_killed, report.phase);
+  if (!in.rest().empty())
+    report.label = in.bytes();
   if (!in.complete() || says_kill != is_kill || age > most_microseconds || report.phase > evaluation_phase::ended)
     return std::nullopt;
   report.age = std::chrono::microseconds{static_cast<std::int64_t>(age)};
@@ -42,6 +46,12 @@ std::optional<duration> evaluation_report::follow(const evaluation_report& next)
   const auto paused = is_of_same(next) ? next.age - age : duration::zero();
   *this = next;
   return paused;
+}
+
+std::vector<evaluation_report> for_all_releases(const evaluation_report& report) {
+  std::vector<evaluation_report> all(report.label.empty() ? 1 : 2, report);
+  all.back().label.clear();
+  return all;
 }
 
 forward make_forward(const evaluation_report& report, peer_id to) {

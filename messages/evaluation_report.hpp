@@ -2,14 +2,16 @@
 /// How a leader reports a long evaluation to all nodes, and how they have it killed. Both travel as a
 /// `forwarded::about_evaluation` (varints, messages/numbers.hpp):
 ///
-///     is a kill | term | number | age in microseconds | is killed | phase
+///     is a kill | term | number | age in microseconds | is killed | phase | a report's label, if it has one
 #pragma once
 
 #include "troupe/raft_messages.hpp"
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace troupe {
 
@@ -30,6 +32,7 @@ struct evaluation_report {
   duration age = {};
   bool is_killed = false;
   evaluation_phase phase = evaluation_phase::ended;
+  std::string label = {}; ///< See `evaluation_watch::set_label`.
 
   [[nodiscard]] bool is_of_same(const evaluation_report& other) const {
     return group == other.group && term == other.term && number == other.number;
@@ -43,6 +46,9 @@ struct evaluation_report {
 struct kill_evaluation {
   evaluation_report of;
 };
+
+/// Returns what a leader sends for a report. Release 0.4 ignores one with a label, so a copy without it follows.
+[[nodiscard]] std::vector<evaluation_report> for_all_releases(const evaluation_report& report);
 
 /// Returns the message from the report's leader to the node `to`.
 [[nodiscard]] forward make_forward(const evaluation_report& report, peer_id to);

@@ -11,7 +11,10 @@ std::optional<evaluation_report> evaluations::take_report() {
   if (!leads())
     reporter_.cancel();
   const auto phase = watch_ && watch_->is_running() ? evaluation_phase::running : evaluation_phase::working;
-  return reporter_.step(is_stuck_ ? evaluation_phase::stuck : phase, peer_.now);
+  auto report = reporter_.step(is_stuck_ ? evaluation_phase::stuck : phase, peer_.now);
+  if (report && watch_)
+    report->label = watch_->label();
+  return report;
 }
 
 std::optional<raft_event::evaluated> evaluations::advance(log_index fed) {

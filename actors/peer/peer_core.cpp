@@ -339,8 +339,9 @@ void peer_core::handle(applied report) {
 // Any node may have operations waiting in a data group, so all nodes get the reports.
 void peer_core::report_evaluation() {
   if (const auto report = evaluations_.take_report()) {
-    for (const auto& [id, address] : others_)
-      peer_.emit(make_forward(*report, id));
+    for (const auto& each : for_all_releases(*report))
+      for (const auto& [id, address] : others_)
+        peer_.emit(make_forward(each, id));
     note_evaluation(*report);
   }
 }

@@ -13,7 +13,7 @@ constexpr std::string_view function_help_lines[] = {
     "LIST [LIBRARYNAME <pattern>] [WITHCODE]",
     "    Return the libraries and their functions.",
     "STATS",
-    "    Return how many libraries and functions there are.",
+    "    Return the function that runs, and how many libraries and functions there are.",
     "KILL",
     "    End the function that runs, and undo its writes.",
     "FLUSH [ASYNC|SYNC]",

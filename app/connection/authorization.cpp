@@ -75,9 +75,10 @@ std::optional<login_words> login_in(const connection_call& c) {
 }
 
 /// Returns whether the command could do harm under users that have changed unnoticed.
+/// FUNCTION STATS must not wait for the users behind the function that it shows.
 bool wants_renewal(const connection_call& c) {
   return !c.connection.node.access.is_confirmed() && !c.row.has(harmless) && c.row.name != "multi"
-      && c.row.name != "discard";
+      && c.row.name != "discard" && c.row.name != "function|stats";
 }
 
 /// Returns whether a command is refused unless a leader confirms the users again. A cluster that has never had users

@@ -235,6 +235,8 @@ bool connection::repeat_query(const operation_outcome& ended) {
 }
 
 void connection::use_outcome(const operation_outcome& ended) {
+  if (ended.tag.sequence < state_.requests.replies().first_sequence()) [[unlikely]]
+    return; // FUNCTION STATS has replied without its query.
   if (ended.refused) [[unlikely]]
     return receive_refusal(ended);
   if (state_.requests.repeats_queries() && repeat_query(ended)) [[unlikely]]

@@ -91,6 +91,8 @@ dispatch_result run(connection_call& c) {
     if (c.row.has(pubsub)) [[unlikely]]
       if (auto waits = await_earlier_changes(c))
         return std::move(*waits);
+    if (c.row.has(allow_busy) && c.row.name == "function|stats") [[unlikely]]
+      return show_function_statistics(c);
     return submit_to_store(c);
   }
   if (const auto* handler = std::get_if<commands::connection_handler>(&c.row.run))

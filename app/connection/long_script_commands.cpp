@@ -1,5 +1,6 @@
 #include "app/connection/long_script_commands.hpp"
 
+#include "app/commands/scripts/function_statistics.hpp"
 #include "app/commands/slot_rules.hpp"
 #include "app/connection/refusals.hpp"
 #include "app/protocol/reply.hpp"
@@ -50,6 +51,43 @@ private:
   instant looks_at_;
 };
 
+/// Returns the reply to FUNCTION STATS with the counts that this node's replica has last reported.
+/// With shards, several functions may run. The reply names the oldest.
+std::string known_function_statistics(const connection_state& connection) {
+  const auto& node = connection.node;
+  evaluation_report oldest;
+  for (const auto& each : node.scripts.running(node.now))
+    if (!each.label.empty() && each.age >= oldest.age)
+      oldest = each;
+  std::string text;
+  commands::reply_writer reply{text, connection.client.resp3};
+  commands::write_function_statistics(reply, node.stores.libraries, node.stores.functions, oldest.label, oldest.age);
+  return text;
+}
+
+/// Awaits the store's reply to FUNCTION STATS, until a long script is reported. That may have begun just before.
+class pending_function_statistics final : public pending_command {
+public:
+  explicit pending_function_statistics(instant now) : looks_at_{now + between_looks} {}
+
+  output step(const event& what, connection_state& connection) override {
+    const auto& node = connection.node;
+    if (node.scripts.holds_up_any(node.now))
+      return {.is_done = true, .reply = known_function_statistics(connection)};
+    if (const auto* answer = std::get_if<answered>(&what))
+      return {.is_done = true, .reply = std::string{answer->reply}};
+    looks_at_ = node.now + between_looks;
+    return {};
+  }
+
+  [[nodiscard]] std::optional<instant> wakes_at() const override { return looks_at_; }
+
+private:
+  static constexpr auto between_looks = std::chrono::milliseconds{50};
+
+  instant looks_at_;
+};
+
 /// Returns the group that would execute the command.
 group_id group_of_command(const connection_call& c) {
   const auto& shards = c.connection.node.shards;
@@ -76,9 +114,12 @@ std::optional<dispatch_result> refuse_behind_script(const connection_call& c) {
         && std::chrono::floor<std::chrono::milliseconds>(script.age) >= threshold
         && (is_ping || script.group == group_of_command(c));
   };
-  if (std::ranges::none_of(node.scripts.running(node.now), is_in_the_way))
+  const auto running = node.scripts.running(node.now);
+  const auto found = std::ranges::find_if(running, is_in_the_way);
+  if (found == running.end())
     return std::nullopt;
-  const std::string error = "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.";
+  const auto error = std::string{"BUSY Redis is busy running a script. You can only call "}
+      + (found->label.empty() ? "SCRIPT" : "FUNCTION") + " KILL or SHUTDOWN NOSAVE.";
   if (c.row.name != "exec")
     return c.reject(error);
   c.connection.discard_transaction();
@@ -91,6 +132,23 @@ std::optional<dispatch_result> kill_scripts(const connection_call& c) {
     return std::nullopt;
   c.connection.requests.reserve(c);
   return dispatch_result::awaiting(std::make_unique<pending_kill>(std::move(scripts), c.connection));
+}
+
+dispatch_result show_function_statistics(const connection_call& c) {
+  auto& requests = c.connection.requests;
+  if (!requests.is_idle())
+    return dispatch_result::postponed();
+  if (c.connection.node.scripts.holds_up_any(c.connection.node.now)) {
+    requests.reply_to(c, known_function_statistics(c.connection));
+    return dispatch_result::done();
+  }
+  std::string query;
+  c.connection.encoder.append_call(query, c.row, c.arguments);
+  if (!requests.admit(query.size()))
+    return dispatch_result::done();
+  requests.submit_part(requests.replies().next_sequence(), root_store, operation::query, query, requests.reads());
+  requests.reserve(c);
+  return dispatch_result::awaiting(std::make_unique<pending_function_statistics>(c.connection.node.now));
 }
 
 } // namespace troupe::resp

@@ -1,5 +1,5 @@
 /// \file
-/// What becomes of commands while a leader reports a long script: `BUSY`, and SCRIPT KILL.
+/// What becomes of commands while a leader reports a long script: `BUSY`, SCRIPT KILL and FUNCTION STATS.
 #pragma once
 
 #include "app/connection/connection_call.hpp"
@@ -14,5 +14,8 @@ namespace troupe::resp {
 
 /// Has the leaders kill the scripts that they have reported. Returns nothing if none runs.
 [[nodiscard]] std::optional<dispatch_result> kill_scripts(const connection_call& c);
+
+/// Runs FUNCTION STATS, which waits for no long script.
+[[nodiscard]] dispatch_result show_function_statistics(const connection_call& c);
 
 } // namespace troupe::resp

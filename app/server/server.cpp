@@ -498,6 +498,14 @@ void server::handle(store_id /*store*/, const commands::users_changed& change) {
   update_logins();
 }
 
+// A function that runs next may keep the store from reporting its statistics.
+void server::handle(store_id /*store*/, commands::scripts_changed counts) {
+  node_.stores.libraries = counts.libraries;
+  node_.stores.functions = counts.functions;
+  if (node_.shards)
+    shards_.forget_scripts();
+}
+
 void server::handle(store_id store, commands::state_replaced) {
   notify_waiters(store);
 }

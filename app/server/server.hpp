@@ -130,7 +130,7 @@ private:
   void handle(store_id, const commands::strings_dropped& dropped);
   void handle(store_id store, commands::entry_due due) { upkeep_.set_due(store, due.unix_time); }
   void handle(store_id, const commands::account_changed& change);
-  void handle(store_id /*store*/, commands::scripts_changed) { shards_.forget_scripts(); }
+  void handle(store_id, commands::scripts_changed counts);
   void handle(store_id, const commands::script_limit_hit& hit);
   void handle(store_id store, const commands::shard_reported& report) { reports_.send(store, report); }
   void deliver_reports();

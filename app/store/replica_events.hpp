@@ -77,8 +77,11 @@ struct messages_published {
   std::shared_ptr<const kv::message_feed> feed;
 };
 
-/// Only group 0 of a sharded cluster reports it.
-struct scripts_changed {};
+/// Group 0 of a sharded cluster reports each change. A store without shards reports only new counts.
+struct scripts_changed {
+  std::uint64_t libraries = 0;
+  std::uint64_t functions = 0;
+};
 
 /// A limit has ended a script at this node, in any of its stores. It comes alone.
 struct script_limit_hit {

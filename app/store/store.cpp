@@ -386,9 +386,10 @@ void store::report_events(bool is_new_state) {
                                                    all_.clock().steady_now() << 16 | (all_.clock().index & 0xffff)});
   if (!feed_.items.empty())
     events.emplace_back(commands::messages_published{std::make_shared<const message_feed>(std::exchange(feed_, {}))});
-  if (listeners_.role == store_listeners::root
-      && std::exchange(reported_scripts_, all_.scripts().state_hash()) != all_.scripts().state_hash())
-    events.emplace_back(commands::scripts_changed{});
+  const commands::scripts_changed counts{all_.scripts().library_count(), all_.scripts().function_count()};
+  const auto scripts = listeners_.role == store_listeners::root ? all_.scripts().state_hash() : counts.libraries << 32 | counts.functions;
+  if (std::exchange(reported_scripts_, scripts) != scripts)
+    events.emplace_back(counts);
   if (changed_account_)
     events.emplace_back(commands::account_changed{*std::exchange(changed_account_, std::nullopt)});
   if (!keys_.empty() || !events_.empty()) [[unlikely]]

@@ -4,11 +4,14 @@
 
 #include <atomic>
 #include <cstdint>
+#include <mutex>
+#include <string>
+#include <utility>
 
 namespace troupe {
 
-/// An applier receives no message during `state_machine::evaluate`, so it shares two atomics with its peer.
-/// No other data depends on either of them. So their operations need no order.
+/// An applier receives no message during `state_machine::evaluate`, so it shares two atomics and a label with its peer.
+/// No other data depends on the atomics. So their operations need no order.
 class evaluation_watch {
 public:
   // The state machine calls these.
@@ -18,9 +21,15 @@ public:
     replace(state::idle, state::running);
     pulse();
   }
+  /// Says what that work is. All nodes receive the label ten times a second, so keep it to a few KiB.
+  void set_label(std::string label) {
+    const std::lock_guard lock{label_mutex_};
+    label_ = std::move(label);
+  }
   /// Ends that work. Returns true if it was killed: its result must not count then.
   [[nodiscard]] bool end() {
     rest();
+    set_label({});
     return !replace(state::running, state::idle);
   }
   /// Shows that the work goes on. The leader gives up if two seconds pass without another `pulse`, `rest` or `end`.
@@ -40,6 +49,11 @@ public:
   void abandon() { state_.store(state::killed, std::memory_order_relaxed); }
   /// Returns a number that each `pulse` changes; 0 while no pulse is due.
   [[nodiscard]] std::uint64_t progress() const { return progress_.load(std::memory_order_relaxed); }
+  /// Returns the label of the present work. It may be empty.
+  [[nodiscard]] std::string label() const {
+    const std::lock_guard lock{label_mutex_};
+    return label_;
+  }
 
 private:
   enum class state : std::uint8_t { idle, running, killed };
@@ -51,6 +65,8 @@ private:
   std::atomic<state> state_{state::idle};
   std::atomic<std::uint64_t> progress_{0};
   std::uint64_t pulses_ = 0; ///< Only the state machine's thread uses it.
+  mutable std::mutex label_mutex_;
+  std::string label_;
 };
 
 } // namespace troupe

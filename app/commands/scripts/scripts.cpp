@@ -3,6 +3,7 @@
 #include "app/commands/glob.hpp"
 #include "app/commands/rdb/dump_values.hpp"
 #include "app/commands/rdb/rdb_marks.hpp"
+#include "app/commands/scripts/function_statistics.hpp"
 #include "app/commands/scripts/script_runner.hpp"
 #include "app/commands/subcommands.hpp"
 #include "app/commands/table.hpp"
@@ -118,17 +119,7 @@ void dump_libraries(call& c) {
 }
 
 void function_statistics(call& c) {
-  c.reply.map(2);
-  c.reply.bulk("running_script");
-  c.reply.null();
-  c.reply.bulk("engines");
-  c.reply.map(1);
-  c.reply.bulk("LUA");
-  c.reply.map(2);
-  c.reply.bulk("libraries_count");
-  c.reply.integer(c.all.scripts().library_count());
-  c.reply.bulk("functions_count");
-  c.reply.integer(c.all.scripts().function_count());
+  write_function_statistics(c.reply, c.all.scripts().library_count(), c.all.scripts().function_count());
 }
 
 constexpr command_flags runs_script = noscript | stale | skip_monitor | no_mandatory_keys | logged | evaluated;
