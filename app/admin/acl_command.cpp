@@ -33,7 +33,10 @@ constexpr std::string_view acl_help_lines[] = {
 };
 
 std::optional<users::user> user_named(node_call& c, std::string_view name) {
-  return c.node.access.find(name, c.node.requirepass());
+  auto found = c.node.access.find(name, c.node.requirepass());
+  if (found && found->payload_rule.empty() && c.reply.is_7_2())
+    found->payload_rule = "sanitize-payload";
+  return found;
 }
 
 void field(node_call& c, std::string_view name, std::string_view text) {
@@ -71,6 +74,8 @@ void dry_run(node_call& c) {
   const auto denied = permissions{c.node.table, *who}.check(*row, arguments);
   if (!denied || row->has(no_auth))
     return c.reply.ok();
+  if (c.reply.is_7_2())
+    return c.reply.bulk(denied->words_for(c[2], true));
   c.reply.bulk(std::string{"This user has no permissions to "} + (denied->reason == "command" ? "run" : "access")
                + " the '" + denied->object + "' " + std::string{denied->reason});
 }

@@ -96,10 +96,13 @@ void hello(node_call& c) {
       return c.reply.error("NOPROTO unsupported protocol version");
   }
   auto name = std::optional<std::string_view>{};
+  std::size_t login_at = 0; // Redis 7.2 logs in only once all options are valid.
   for (std::size_t i = 2; i < c.size(); ++i) {
     const auto more = c.size() - 1 - i;
     if (c.is(i, "auth") && more >= 2) {
-      if (!logs_in(c, c[i + 1], c[i + 2]))
+      if (c.reply.is_7_2())
+        login_at = i;
+      else if (!logs_in(c, c[i + 1], c[i + 2]))
         return;
       i += 2;
     } else if (c.is(i, "setname") && more >= 1) {
@@ -112,10 +115,13 @@ void hello(node_call& c) {
       return c.error_about("ERR Syntax error in HELLO option ", c[i]);
     }
   }
+  if (login_at != 0 && !logs_in(c, c[login_at + 1], c[login_at + 2]))
+    return;
   if (!c.client.as.may)
-    return c.reply.error("NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH "
-                         "<user> <pass> option can be used to authenticate the client and select the RESP protocol "
-                         "version at the same time");
+    return c.reply.error(std::string{"NOAUTH HELLO must be called with the client already authenticated, otherwise the "}
+                         + (c.reply.is_7_2() ? "HELLO <proto>" : "HELLO")
+                         + " AUTH <user> <pass> option can be used to authenticate the client and select the RESP "
+                         "protocol version at the same time");
   if (name)
     c.client.name = *name;
   if (version)

@@ -65,6 +65,11 @@ bool call::has_level(feature_level level) const {
   return all.context().level >= level;
 }
 
+void call::check_timeout(std::optional<std::int64_t> timeout) const {
+  if (has_level(redis_7_2_level) && timeout > INT64_MAX - std::max<std::int64_t>(now(), 0))
+    refuse(timeout_out_of_range);
+}
+
 std::int64_t call::integer(std::size_t i, std::string_view error) const {
   const auto number = strict_integer(arguments[i]);
   if (!number)

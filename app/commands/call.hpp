@@ -33,6 +33,7 @@ inline constexpr std::string_view not_a_float = "ERR value is not a valid float"
 inline constexpr std::string_view wrong_type = "WRONGTYPE Operation against a key holding the wrong kind of value";
 inline constexpr std::string_view no_such_key = "ERR no such key";
 inline constexpr std::string_view out_of_range = "ERR index out of range";
+inline constexpr std::string_view timeout_out_of_range = "ERR timeout is out of range";
 inline constexpr std::string_view out_of_memory = "OOM command not allowed when used memory > 'maxmemory'.";
 
 /// As TYPE says it; `none` for null.
@@ -48,7 +49,9 @@ public:
   call(words arguments, kv::databases& all, unsigned database, reply_writer reply, std::uint64_t seed,
        bool may_wait = false)
       : arguments{arguments}, all{all}, db{all.at(database)}, number{database}, reply{reply}, seed_{seed},
-        may_wait_{may_wait} {}
+        may_wait_{may_wait} {
+    this->reply.set_level(all.context().level);
+  }
 
   /// The command's name first, in the client's spelling.
   const words arguments;
@@ -70,7 +73,7 @@ public:
     return deadline <= (all.shared().notes.is_importing() ? 0 : now());
   }
 
-  /// Returns whether the entry has `newer_commands_level`. A query goes by the last entry.
+  /// Returns whether the entry has `newer_commands_level`. A query goes by the last entry, or by its header.
   [[nodiscard]] bool knows_newer() const;
   /// Returns the same for what needs `level`.
   [[nodiscard]] bool has_level(feature_level level) const;
@@ -143,6 +146,9 @@ public:
   /// So many different numbers below `below`, in ascending order. Takes time in proportion to their number.
   [[nodiscard]] std::vector<std::uint64_t> draw_different(std::uint64_t count, std::uint64_t below);
 
+  /// Throws `refused` from `redis_7_2_level` on, if the timeout's end would overflow.
+  /// Only a handler calls this, since the arguments of a blocked client must stay valid.
+  void check_timeout(std::optional<std::int64_t> timeout) const;
   /// Ends a command that has found nothing: its client is queued, for so many milliseconds at most (0: for ever).
   /// False, and nothing done, if it cannot wait: it is part of a transaction.
   [[nodiscard]] bool wait(std::int64_t timeout);

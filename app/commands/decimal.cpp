@@ -90,7 +90,9 @@ std::int64_t timeout_of(const call& c, std::size_t i) {
   if (!seconds)
     call::refuse("ERR timeout is not a float or out of range");
   const auto milliseconds = std::ceil(rounded(*seconds * 1000));
-  // Redis says the same of what is too large.
+  if (milliseconds >= 0x1p63L && c.has_level(redis_7_2_level))
+    call::refuse(timeout_out_of_range);
+  // Redis 7.0 says the same of what is too large.
   if (milliseconds < 0 || milliseconds >= 0x1p63L)
     call::refuse("ERR timeout is negative");
   return static_cast<std::int64_t>(milliseconds);

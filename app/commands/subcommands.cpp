@@ -17,7 +17,7 @@ void reply_help(reply_writer& reply, std::string_view container, std::span<const
   for (const auto line : lines)
     reply.status(line);
   reply.status("HELP");
-  reply.status("    Prints this help.");
+  reply.status(reply.is_7_2() ? "    Print this help." : "    Prints this help.");
 }
 
 void refuse_options(const call& c, std::string_view container) {

@@ -1,6 +1,7 @@
 #include "app/connection/blocked_client.hpp"
 
 #include "app/connection/waiting_command.hpp"
+#include "app/node/client_reports.hpp"
 
 #include <utility>
 
@@ -20,7 +21,7 @@ public:
       : command_{std::move(command)}, invalidation_{std::move(invalidation)} {}
 
   output step(const event& what, connection_state& connection) override {
-    const auto own = translate(what);
+    const auto own = std::holds_alternative<rights_changed>(what) ? check_rights(connection) : translate(what);
     if (!own)
       return {};
     auto next = command_.step(*own, connection.node.now);
@@ -29,6 +30,10 @@ public:
       next.reply = error_reply(refusal_text(*next.refused, true, connection.node, connection.requests.store()));
     if (!next.reply)
       return {.entry = std::move(next.entry)};
+    if (denied_ && next.reply->starts_with("-UNBLOCKED")) {
+      log_denial(connection.node, connection.client, *denied_, connection.client.as.user);
+      next.reply = error_reply(denied_->error_for(connection.client.as.user, connection.node.level));
+    }
     connection.client.last_active = connection.node.now;
     if (const auto& caching = connection.client.caching) {
       caching->waiter.reset();
@@ -50,6 +55,16 @@ public:
   }
 
 private:
+  /// Redis 7.2 checks the rights again when elements arrive. The store knows no client's user, so the wait ends now.
+  [[nodiscard]] std::optional<waiting_command::event> check_rights(const connection_state& connection) {
+    const auto call = commands::call_of(command_.call());
+    if (!denied_ && call && connection.client.as.may && connection.node.level >= commands::redis_7_2_level)
+      denied_ = connection.client.as.may->check(*connection.node.table.find(call->arguments), call->arguments);
+    if (denied_)
+      return waiting_command::unblocked{true};
+    return std::nullopt;
+  }
+
   [[nodiscard]] std::optional<waiting_command::event> translate(const event& what) const {
     if (const auto* answer = std::get_if<answered>(&what); answer != nullptr && answer->refused)
       return waiting_command::not_answered{*answer->refused};
@@ -69,6 +84,7 @@ private:
 
   waiting_command command_;
   std::string invalidation_; ///< Follows the reply.
+  std::optional<denial> denied_;
 };
 
 /// A shard's invalidations may overtake the reply to a blocking read. So its keys are invalidated again behind it.

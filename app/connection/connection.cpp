@@ -15,9 +15,6 @@ namespace troupe::resp {
 
 namespace {
 
-/// Several clients share a longer line or message.
-constexpr std::size_t most_copied_bytes = 1024;
-
 constexpr std::string_view transaction_unconfirmed =
     "UNCERTAIN the transaction has run, but its subscriptions have ended and its CONFIG SET may be lost; "
     "do not repeat its writes";
@@ -415,7 +412,7 @@ void connection::push(std::string_view message) {
 }
 
 void connection::push(const shared_bytes& line) {
-  if (line.size() <= most_copied_bytes)
+  if (line.size() <= reply_queue::most_copied_bytes)
     return push(line.view());
   update_login();
   const answer_list::shared_part whole{.bytes = line};
@@ -436,12 +433,10 @@ void connection::deliver(std::string_view head, const shared_bytes& body) {
     for (auto& each : caching->order().take_early())
       state_.requests.send_invalidation(std::move(each));
   auto& replies = state_.requests.replies();
-  replies.send(state_.client.resp3 ? ">" : "*");
-  replies.send(head);
-  if (body.size() <= most_copied_bytes)
-    replies.send(body.view());
-  else
-    replies.send({}, std::array{answer_list::shared_part{.bytes = body}});
+  // In Redis 7.2 a client's own message follows its reply. Any open write but a blocked one may have published it.
+  const bool may_be_own = state_.node.level >= commands::redis_7_2_level && state_.requests.has_operations();
+  replies.send_message(state_.client.resp3 ? ">" : "*", head, body,
+                       may_be_own ? replies.size() - (state_.client.usage.is_blocked ? 1 : 0) : 0);
   state_.client.usage.unsent_bytes = replies.unsent_bytes();
 }
 
@@ -490,6 +485,8 @@ void connection::update_login() {
     close("its user has lost a channel that it subscribed to", {});
     client.is_killed = true;
   }
+  if (what != change::none && !client.is_closing && client.usage.waits_for_elements)
+    step_pending(pending_command::rights_changed{});
 }
 
 void connection::dismiss(std::string_view error) {

@@ -46,8 +46,10 @@ operation_plan entry_encoder::plan_call(const commands::command& row, command_wo
 
 void entry_encoder::append_call(std::string& out, const commands::command& row, command_words arguments) {
   auto header = header_for(row, client_.database);
-  if (!row.is_write())
+  if (!row.is_write()) {
     header.asked_at = node_.store_time;
+    header.is_7_2 = node_.level >= commands::redis_7_2_level;
+  }
   if (row.has(commands::evaluated))
     append_request(out);
   kv::append_opcode(out, row.is_write() ? kv::opcode::call : kv::opcode::ask);

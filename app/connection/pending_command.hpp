@@ -51,10 +51,11 @@ public:
     bool with_error;
   };
   struct reports_arrived {}; ///< Follows `client_action::await_reports`.
+  struct rights_changed {};  ///< The client's user has other rules.
   struct woken {};           ///< `wakes_at` has come.
   struct dismissed {};       ///< The connection ends behind its open replies.
   using event = std::variant<answered, status_received, members_changed, level_decided, waiter_changed, unblocked,
-                             woken, dismissed, reports_arrived>;
+                             woken, dismissed, reports_arrived, rights_changed>;
 
   struct output {
     bool is_done = false;

@@ -43,6 +43,36 @@ void reply_queue::send(std::string_view bytes, shared_parts shared) {
   unsent_bytes_ += bytes.size();
 }
 
+void reply_queue::send_message(std::string_view type, std::string_view head, const shared_bytes& body,
+                               std::size_t slots) {
+  while (slots > 0 && slots_[slots - 1].what != awaits::write)
+    --slots;
+  if (slots == 0 && messages_.empty()) {
+    send(type);
+    send(head);
+    return send_body(body);
+  }
+  messages_.push_back({first_sequence_ + slots, std::string{type}.append(head), body});
+  held_bytes_ += messages_.back().head.size() + body.size();
+  while (!messages_.empty() && held_bytes_ > most_unsent_bytes_ / 2) // A slow write must not overflow the output.
+    send_held_message();
+}
+
+void reply_queue::send_body(const shared_bytes& body) {
+  if (body.size() <= most_copied_bytes)
+    return send(body.view());
+  const answer_list::shared_part whole{.bytes = body};
+  send({}, {&whole, 1});
+}
+
+void reply_queue::send_held_message() {
+  const auto& first = messages_.front();
+  held_bytes_ -= first.head.size() + first.body.size();
+  send(first.head);
+  send_body(first.body);
+  messages_.pop_front();
+}
+
 void reply_queue::send_large(std::string reply) {
   const answer_list::shared_part whole{.bytes = shared_bytes{std::move(reply)}};
   send({}, {&whole, 1});
@@ -72,6 +102,8 @@ void reply_queue::pop() {
   slots_.pop_front();
   --size_;
   ++first_sequence_;
+  while (!messages_.empty() && messages_.front().due <= first_sequence_)
+    [[unlikely]] send_held_message();
 }
 
 } // namespace troupe::resp

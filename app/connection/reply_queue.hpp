@@ -12,6 +12,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <span>
 #include <string>
 #include <string_view>
@@ -36,6 +37,9 @@ public:
     std::string text;
     command_timer::mark mark;
   };
+
+  /// Several clients share a longer line or message.
+  static constexpr std::size_t most_copied_bytes = 1024;
 
   /// With more than `limits.output_bytes` unsent, further replies are dropped: the connection is about to be closed.
   reply_queue(const client_limits& limits, repeated_output& repeated)
@@ -65,6 +69,8 @@ public:
   bool send_next();
   /// Sends bytes ahead of all slots.
   void send(std::string_view bytes, shared_parts shared = {});
+  /// Sends a message of a channel, behind earlier messages and the writes among the first `slots` slots.
+  void send_message(std::string_view type, std::string_view head, const shared_bytes& body, std::size_t slots);
 
   /// Frees the unsent replies, and drops all further ones. The connection is about to be closed.
   void drop_output() {
@@ -79,12 +85,20 @@ public:
 
   /// Returns the bytes that were sent and that the socket has not written yet.
   [[nodiscard]] std::size_t unsent_bytes() const { return unsent_bytes_; }
-  /// Returns the bytes of replies that wait behind an earlier slot.
+  /// Returns the bytes of replies and messages that wait behind an earlier slot.
   [[nodiscard]] std::size_t held_bytes() const { return held_bytes_; }
   [[nodiscard]] std::size_t bytes() const { return unsent_bytes_ + held_bytes_; }
   [[nodiscard]] bool is_overflowing() const { return unsent_bytes_ > most_unsent_bytes_ + excused_bytes_; }
 
 private:
+  struct held_message {
+    std::uint64_t due; ///< The `first_sequence` at which it is sent.
+    std::string head;
+    shared_bytes body;
+  };
+
+  void send_body(const shared_bytes& body);
+  void send_held_message();
   void hold(slot& place, std::string_view reply, shared_parts shared = {});
   void send_large(std::string reply);
   void pop();
@@ -97,6 +111,7 @@ private:
   std::deque<slot> slots_;
   std::size_t size_ = 0; ///< Of `slots_`. A deque takes several steps to count.
   std::uint64_t first_sequence_ = 0;
+  std::list<held_message> messages_;
   std::size_t held_bytes_ = 0;
   std::size_t unsent_bytes_ = 0;
   std::uint64_t copied_bytes_ = 0; ///< All that was ever appended to `output_`.

@@ -126,6 +126,8 @@ void submit_changes(connection_state& connection, std::uint64_t sequence, std::s
 }
 
 bool hold_behind_own_message(connection_state& connection, std::uint64_t sequence, std::string_view answer) {
+  if (connection.node.level >= commands::redis_7_2_level)
+    return false;
   const auto number = connection.requests.replies().at(sequence).mark.command;
   const auto is_row = [&](std::string_view name) { return connection.node.table.find(name)->number == number; };
   if (!answer.starts_with(':') || answer.starts_with(":0") || (!is_row("publish") && !is_row("spublish")))

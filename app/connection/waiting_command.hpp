@@ -58,6 +58,8 @@ public:
 
   /// Returns the client's id in the log. Its start number changes if the log treats the node's start as ended.
   [[nodiscard]] const commands::waiter_id& who() const { return who_; }
+  /// Returns the client's command, as `append_call` writes it.
+  [[nodiscard]] std::string_view call() const { return call_; }
   /// Returns whether the client is blocked: the command found no elements.
   [[nodiscard]] bool is_queued() const { return is_queued_; }
   /// Returns whether the log may have given the client a reply that the node has not received yet.

@@ -1,6 +1,7 @@
 #include "app/node/permissions.hpp"
 
 #include "app/node/missing_commands.hpp"
+#include "app/protocol/reply_writer.hpp"
 
 #include <algorithm>
 
@@ -25,8 +26,7 @@ denial work_denial(std::string_view what) {
 
 denial key_denial(std::string_view key) {
   constexpr std::size_t most_shown_bytes = 1024; // Each selector may deny a key of megabytes.
-  return {"key", std::string{key.substr(0, most_shown_bytes)},
-          "NOPERM this user has no permissions to access one of the keys used as arguments"};
+  return {"key", std::string{key.substr(0, most_shown_bytes)}, {}};
 }
 
 /// BY and GET make keys of the data, so nobody can check them beforehand.
@@ -46,6 +46,23 @@ bool needs_channels(const command& row) {
 }
 
 } // namespace
+
+std::string denial::words_for(std::string_view user, bool is_verbose) const {
+  if (reason != "command" && !is_verbose)
+    return "No permissions to access a " + std::string{reason};
+  return "User " + std::string{user} + " has no permissions to " + (reason == "command" ? "run" : "access") + " the '"
+      + object + "' " + std::string{reason};
+}
+
+std::string denial::error_for(std::string_view user, feature_level level) const {
+  if (!error.empty())
+    return error;
+  if (level >= commands::redis_7_2_level)
+    return "NOPERM " + words_for(user);
+  if (reason == "command")
+    return "NOPERM this user has no permissions to run the '" + object + "' command";
+  return "NOPERM this user has no permissions to access one of the " + std::string{reason} + "s used as arguments";
+}
 
 permissions::permissions(const command_table& table, const users::user& of) {
   users::user bare;
@@ -130,8 +147,7 @@ std::optional<denial> permissions::grant::check_channels(const command& row, com
   for (const auto name : arguments.subspan(1).first(row.runs_in_store() ? std::min<std::size_t>(1, arguments.size() - 1)
                                                                         : arguments.size() - 1))
     if (!allows_channel(name, row.name == "psubscribe", work))
-      return denial{"channel", std::string{name.substr(0, 1024)},
-                    "NOPERM this user has no permissions to access one of the channels used as arguments"};
+      return denial{"channel", std::string{name.substr(0, 1024)}, {}};
   return std::nullopt;
 }
 
@@ -157,8 +173,7 @@ std::optional<denial> permissions::check_selectors(const command& row, command_w
   }
   if (denied)
     return denied;
-  const std::string name{row.listed_name()};
-  return denial{"command", name, "NOPERM this user has no permissions to run the '" + name + "' command"};
+  return denial{"command", std::string{row.listed_name()}, {}};
 }
 
 users::command_check command_rule_check(const command_table& table) {

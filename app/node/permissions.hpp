@@ -19,7 +19,12 @@ namespace troupe::resp {
 struct denial {
   std::string_view reason; ///< As ACL LOG shows it: `command`, `key`, `channel` or `auth`.
   std::string object;      ///< The command's name, the key or the channel.
-  std::string error;       ///< For the client.
+  std::string error;       ///< For the client, if the usual NOPERM does not fit.
+
+  /// Returns Redis 7.2's words, which name a key or channel only if `is_verbose`.
+  [[nodiscard]] std::string words_for(std::string_view user, bool is_verbose = false) const;
+  /// Returns the error for a client of `user`.
+  [[nodiscard]] std::string error_for(std::string_view user, feature_level level) const;
 };
 
 class permissions {

@@ -115,7 +115,7 @@ constexpr parameter parameter_table[] = {
     {"list-max-listpack-size", "list-max-ziplist-size", "-2", number, ignored, -most_int - 1, most_int},
     {"locale-collate", "", "", text, fixed},
     {"logfile", "", "", text, fixed},
-    {"loglevel", "", "notice", choice, obeyed, 0, 0, "debug verbose notice warning"},
+    {"loglevel", "", "notice", choice, obeyed, 0, 0, "debug verbose notice warning nothing"},
     {"masterauth", "", "", text, unable, 0, 0, "", no_replicas},
     {"masteruser", "", "", text, unable, 0, 0, "", no_replicas},
     {"maxclients", "", "10000", number, obeyed, 1, 4294967295},

@@ -1,5 +1,7 @@
 #include "app/protocol/numbers.hpp"
 
+#include "app/protocol/short_decimal.hpp"
+
 #include <cctype>
 #include <cerrno>
 #include <cmath>
@@ -8,6 +10,29 @@
 #include <cstdlib>
 
 namespace troupe::commands {
+
+namespace {
+
+bool is_plain_integer(double value) {
+  return std::fabs(value) <= 0x1p62 && value == std::trunc(value);
+}
+
+/// Chooses between plain and scientific notation as Redis 7.2 does.
+std::string notation_of(short_decimal number) {
+  auto text = std::to_string(number.digits);
+  const auto magnitude = number.exponent + static_cast<int>(text.size()) - 1;
+  const auto places = static_cast<std::size_t>(std::abs(number.exponent));
+  if (number.exponent >= 0 && places < 8)
+    return text.append(places, '0');
+  if (number.exponent < 0 && (places < 7 || std::abs(magnitude) < 4))
+    return magnitude >= 0 ? text.insert(text.size() - places, 1, '.')
+                          : std::string{"0."}.append(places - text.size(), '0').append(text);
+  if (text.size() > 1)
+    text.insert(1, 1, '.');
+  return text.append(magnitude < 0 ? "e" : "e+").append(std::to_string(magnitude));
+}
+
+} // namespace
 
 std::string text_of(double value) {
   if (std::isinf(value))
@@ -18,8 +43,13 @@ std::string text_of(double value) {
 }
 
 std::string plain_text_of(double value) {
-  const bool is_whole = std::fabs(value) <= 0x1p62 && value == std::trunc(value);
-  return is_whole ? std::to_string(static_cast<std::int64_t>(value)) : text_of(value);
+  return is_plain_integer(value) ? std::to_string(static_cast<std::int64_t>(value)) : text_of(value);
+}
+
+std::string short_text_of(double value) {
+  if (is_plain_integer(value) || !std::isfinite(value))
+    return plain_text_of(value);
+  return std::string{value < 0 ? "-" : ""}.append(notation_of(short_decimal_of(std::fabs(value))));
 }
 
 std::optional<double> real_of(std::string_view text) {

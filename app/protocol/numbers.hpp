@@ -17,5 +17,7 @@ namespace troupe::commands {
 [[nodiscard]] std::optional<double> real_of(std::string_view text);
 /// As Redis keeps the scores of small sorted sets: whole numbers up to 2^62 as such, with all their digits.
 [[nodiscard]] std::string plain_text_of(double value);
+/// The same in Redis 7.2, which writes other numbers with few digits: `0.1`.
+[[nodiscard]] std::string short_text_of(double value);
 
 } // namespace troupe::commands

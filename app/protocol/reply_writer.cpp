@@ -2,10 +2,13 @@
 
 #include "app/protocol/numbers.hpp"
 
+#include <cmath>
+
 namespace troupe::commands {
 
 void reply_writer::real(double value) {
-  const auto text = text_of(value);
+  // In the replies of Redis 7.2, zero keeps its sign, and not-a-number loses it.
+  const auto text = !is_7_2_ || value == 0 ? text_of(value) : std::isnan(value) ? "nan" : short_text_of(value);
   if (resp3_)
     out_->append(",").append(text).append("\r\n");
   else

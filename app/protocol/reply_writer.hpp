@@ -14,6 +14,9 @@
 
 namespace troupe::commands {
 
+/// From this feature level on, results are those of Redis 7.2 where 7.0 differs.
+inline constexpr unsigned redis_7_2_level = 4;
+
 /// Ends a command whose reply would be larger than one may be.
 struct reply_too_large {};
 /// Ends a read whose reply the process has no memory for.
@@ -31,6 +34,10 @@ public:
   static constexpr std::size_t short_reply = 128;
 
   [[nodiscard]] bool resp3() const { return resp3_; }
+  /// Sets the feature level, which decides the digits of `real` and some words.
+  void set_level(unsigned level) { is_7_2_ = level >= redis_7_2_level; }
+  /// Returns whether replies are to be those of Redis 7.2.
+  [[nodiscard]] bool is_7_2() const { return is_7_2_; }
 
   /// Makes `bulk` throw `reply_lacks_memory` before the reply ends the process. `gauge` must outlive the writer.
   /// A reply that `may_travel` to another node needs more copies, also of shared values.
@@ -109,6 +116,7 @@ private:
 
   std::string* out_;
   bool resp3_;
+  bool is_7_2_ = false;
   std::size_t end_;
   const memory_gauge* gauge_ = nullptr;
   bool may_travel_ = false;

@@ -56,7 +56,7 @@ std::uint64_t draw_seed(const commands::call& c, commands::script_request& reque
 }
 
 void script_commands::begin(std::optional<kv::script_flags> flags, bool is_read_only_command, command_words keys) {
-  declared_ = keys;
+  declared_ = outer_.has_level(commands::redis_7_2_level) ? command_words{} : keys;
   const bool never_writes = (flags.value_or(0) & kv::no_writes) != 0;
   only_reads_ = is_read_only_command || never_writes;
   ignores_full_memory_ = flags.has_value();
@@ -90,6 +90,8 @@ std::string script_commands::why_refused(const commands::command& row, command_w
         + "; upgrade every member, and run troupe upgrade finish";
   if (const auto denied = user_.check(row, arguments)) {
     request_.effects.note_denial({denied->reason, denied->object});
+    if (outer_.has_level(commands::redis_7_2_level))
+      return "ERR ACL failure in script: " + denied->words_for(request_.user);
     return std::string{"ERR The user executing the script "}.append(denial_words(denied->reason));
   }
   if (only_reads_ && (row.has(write | logged) || row.name == "pfcount"))

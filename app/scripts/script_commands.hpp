@@ -28,6 +28,7 @@ public:
   [[nodiscard]] std::optional<bool> may_run(command_words arguments) override;
   void log(int level, std::string_view text) override;
   [[nodiscard]] std::string why_to_stop() override;
+  [[nodiscard]] unsigned level() const override { return outer_.all.context().level; }
   [[nodiscard]] bool take_memory(std::size_t bytes, std::size_t state_bytes) override;
   /// See `evaluation_watch` for these two.
   void pulse() const;
@@ -51,7 +52,7 @@ private:
   commands::call& outer_;
   commands::script_request& request_;
   std::uint8_t database_ = static_cast<std::uint8_t>(outer_.number);
-  command_words declared_;                    ///< The script's KEYS.
+  command_words declared_;                    ///< The script's KEYS, if its reads also track them.
   duration most_time_ = request_.limits.time; ///< Since the request began.
   bool only_reads_ = false;
   bool ignores_full_memory_ = false;

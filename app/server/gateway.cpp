@@ -28,7 +28,7 @@ std::string log_level_of(spdlog::level::level_enum level) {
   return level <= spdlog::level::trace ? "debug"
       : level == spdlog::level::debug  ? "verbose"
       : level == spdlog::level::info   ? "notice"
-                                       : "warning";
+: level == spdlog::level::off ? "nothing" : "warning";
 }
 
 server_settings::pairs shown_settings(const gateway_options& options) {
@@ -167,7 +167,7 @@ void gateway::execute(action::apply_settings) {
     logs().set_level(level == "debug"         ? spdlog::level::trace
                          : level == "verbose" ? spdlog::level::debug
                          : level == "notice"  ? spdlog::level::info
-                                              : spdlog::level::warn);
+                                              : level == "nothing" ? spdlog::level::off : spdlog::level::warn);
   if (options_.make_room)
     options_.make_room(settings.now().max_clients);
   store_limit();

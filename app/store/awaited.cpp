@@ -70,7 +70,14 @@ bool pop_for(call& c, const Pop& wanted, std::string_view key, std::vector<std::
   return true;
 }
 
-/// Reads as if the command named only this stream: its other keys may have changed their type.
+/// Redis 7.0 pops from the key that has changed. Redis 7.2 runs the whole command again.
+template <class Pop>
+bool serve_pop(call& c, const Pop& wanted, std::string_view changed, std::vector<std::string>& undo) {
+  const auto keys = c.has_level(redis_7_2_level) ? wanted.keys : call::words{&changed, 1};
+  return std::ranges::any_of(keys, [&](std::string_view key) { return pop_for(c, wanted, key, undo); });
+}
+
+/// Reads as Redis 7.0 does, as if the command named only this stream: its other keys may have changed their type.
 bool read_from(call& c, std::string_view key) {
   const auto first = first_stream(c);
   const auto count = (c.size() - first) / 2;
@@ -150,12 +157,15 @@ std::vector<std::string> awaited_keys(const call& c) {
 
 bool serve_from(call& c, std::string_view key, std::vector<std::string>& undo) {
   const auto wanted = awaited_kind(c);
-  if (wanted == kv::kind::stream)
+  if (wanted == kv::kind::stream && !c.has_level(redis_7_2_level))
     return read_from(c, key);
   const auto* found = c.db.find(key);
-  if (found == nullptr || found->what() != wanted)
+  if ((found == nullptr || found->what() != wanted) && !c.is(0, "xreadgroup"))
     return false;
-  return wanted == kv::kind::list ? pop_for(c, list_pop_of(c), key, undo) : pop_for(c, sorted_set_pop_of(c), key, undo);
+  if (wanted == kv::kind::stream)
+    return collect(c, stream_read_of(c), true);
+  return wanted == kv::kind::list ? serve_pop(c, list_pop_of(c), key, undo)
+                                  : serve_pop(c, sorted_set_pop_of(c), key, undo);
 }
 
 } // namespace troupe::commands

@@ -19,7 +19,7 @@ namespace troupe::commands {
 /// Returns the type that the awaited keys must have.
 [[nodiscard]] kv::kind awaited_kind(const call& c);
 
-/// Serves the command from one changed key, and writes the reply. Returns false, and changes nothing, if the key has
+/// Serves the command after `key` has changed, and writes the reply. Returns false, and takes nothing, if there is
 /// nothing for the command. Throws `refused` if an error ends the wait.
 ///
 /// `undo` becomes a command that puts back what was taken; it stays empty if nothing has to be put back.

@@ -136,6 +136,38 @@ TEST_CASE("A script may exceed an entry and the client deadline, while others wa
   CHECK(reading.get().text.size() == 1'000'000);
 }
 
+TEST_CASE("FUNCTION STATS names a runaway function at every node, and FUNCTION KILL ends it") {
+  words flags{"--script-timeout", "600s"};
+  SUBCASE("without shards") {}
+  SUBCASE("with shards") {
+    flags.emplace_back("--sharded");
+  }
+  growing_cluster three{3, flags};
+  three.await_all(1);
+  const auto own = three.other_than(three.await_leader());
+  REQUIRE(three.call(own, {"ACL", "SETUSER", "u"}).is_ok()); // Nodes then insist on fresh users.
+  const std::string endless = "#!lua name=l\nredis.register_function('Spin',function() while true do end end)";
+  REQUIRE(three.call(own, {"FUNCTION", "LOAD", endless}).text == "l");
+  auto running = std::async(std::launch::async, [&] {
+    return three.call(own, {"FCALL", "spin", "1", "k", std::string(200, 'x')});
+  });
+  for (const auto& each : three.cluster.members()) {
+    resp_reply all;
+    REQUIRE(comes_true([&] {
+      all = three.call(each.id, {"FUNCTION", "STATS"});
+      return !all.elements.at(1).elements.empty();
+    }));
+    const auto& function = all.elements[1].elements;
+    CHECK(function.at(1).text == "Spin");
+    CHECK(function.at(3).elements.at(4).text == std::string(128, 'x'));
+    CHECK(function.at(5).number > 0);
+    CHECK(all.elements.at(3).elements.at(1).elements.at(3).number == 1);
+  }
+  CHECK(three.call(own, {"FUNCTION", "KILL"}).is_ok());
+  CHECK(running.get().text.starts_with("ERR Script killed by user"));
+  CHECK(three.call(own, {"FUNCTION", "STATS"}).elements.at(1).elements.empty());
+}
+
 TEST_CASE("The first call of a script that no leader has begun survives a failover") {
   real_cluster three;
   three.start_all();

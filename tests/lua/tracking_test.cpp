@@ -47,7 +47,7 @@ TEST_CASE("The keys that any script or function reads are tracked, declared or n
   }
 }
 
-TEST_CASE("As in Redis 7.0, a script's reads also track its declared keys, and count in their order") {
+TEST_CASE("Below feature level 4, a script's reads also track its declared keys, and count in their order") {
   tracked node;
   node.run(node.reader, "EVAL_RO \"return 1\" 1 d");
   CHECK(node.on("SET d 1").empty());

@@ -222,7 +222,9 @@ void contest::compare_restored(const std::string& key, words reader) {
   check(restore, redis_.ask(restore), "+OK\r\n");
   const auto wanted = ours_->ask(reader);
   reader[reader.front() == "XINFO" ? 2 : 1] = copy;
-  check(reader, redis_.ask(reader), wanted, false); // It may have a smaller form, and so another order.
+  // DUMP omits the consumers' active time.
+  if (!is_oracle_7_2() || wanted.find("active-time") == std::string::npos)
+    check(reader, redis_.ask(reader), wanted, false); // It may have a smaller form, and so another order.
   static_cast<void>(redis_.ask({"DEL", copy}));
 }
 
@@ -247,7 +249,9 @@ void contest::compare_all() {
       check({"TYPE", key}, type, ours_->ask({"TYPE", key}));
       const auto readers = readers_of(text_of(type), key);
       for (const auto& reader : readers)
-        if (!found_ && !(is_newer_ && (reader[0] == "OBJECT" || reader[0] == "DUMP"))) // Those are Redis 7.0's here.
+        if (!found_
+            && !((is_newer_ || is_oracle_7_2())
+                 && (reader[0] == "OBJECT" || reader[0] == "DUMP"))) // Those are Redis 7.0's here.
           check(reader, redis_.ask(reader), ours_->ask(reader));
       compare_restored(key, readers.at(2));
       if (is_newer_ && text_of(type) == "hash")

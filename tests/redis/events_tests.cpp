@@ -2,6 +2,7 @@
 #include "app/kv/command.hpp"
 #include "app/protocol/words.hpp"
 #include "tests/redis/oracle.hpp"
+#include "tests/redis/rules.hpp"
 #include "tests/redis/state_machine.hpp"
 
 #include <doctest/doctest.h>
@@ -61,7 +62,7 @@ std::size_t compare(const std::filesystem::path& file) {
   for (std::string line; std::getline(lines, line);) {
     ++number;
     const auto words = words_of(std::string_view{line}.substr(line.starts_with('~') ? 1 : 0));
-    if (words.empty() || line.starts_with('#'))
+    if (words.empty() || line.starts_with('#') || stays_as_in_7_0(words))
       continue;
     if (words.front() == "sleep") {
       std::this_thread::sleep_for(std::chrono::milliseconds{std::stoi(words.at(1))});

@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <csignal>
+#include <cstdlib>
 #include <cstring>
 #include <filesystem>
 #include <stdexcept>
@@ -31,6 +32,14 @@ int connected_to(const std::string& path) {
 }
 
 } // namespace
+
+bool is_oracle_7_2() {
+  return std::getenv("TROUPE_REDIS_7_2") != nullptr;
+}
+
+const char* usual_oracle() {
+  return is_oracle_7_2() ? std::getenv("TROUPE_REDIS_7_2") : "redis-server";
+}
 
 oracle::oracle(const char* program) {
   auto pattern = (std::filesystem::temp_directory_path() / "troupe-oracle-XXXXXX").string();

@@ -11,10 +11,19 @@
 
 namespace troupe::testing {
 
+/// Returns whether TROUPE_REDIS_7_2 names a redis-server 7.2, which then takes the place of Debian's.
+[[nodiscard]] bool is_oracle_7_2();
+/// Returns the program of the usual oracle.
+[[nodiscard]] const char* usual_oracle();
+/// Returns the feature level at which Troupe has that program's results.
+[[nodiscard]] inline unsigned level_of_oracle(unsigned for_7_0) {
+  return is_oracle_7_2() ? 4 : for_7_0;
+}
+
 /// Debian's redis-server 7.0 or a newer server, on a socket in a directory of its own; it ends with this.
 class oracle : public server_connection {
 public:
-  explicit oracle(const char* program = "redis-server");
+  explicit oracle(const char* program = usual_oracle());
   oracle(const oracle&) = delete;
   oracle& operator=(const oracle&) = delete;
   ~oracle();

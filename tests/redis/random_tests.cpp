@@ -1,6 +1,7 @@
 // Random commands of every data type, and redis-server's replies to them. The forms of the commands are in
 // random.forms.
 // `--seed N` plays one sequence again; TROUPE_MINUTES=N plays new ones for so long.
+#include "app/protocol/numbers.hpp"
 #include "tests/redis/contest.hpp"
 #include "tests/redis/forms.hpp"
 #include "tests/redis/replies.hpp"
@@ -9,6 +10,7 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <cstdlib>
 #include <map>
@@ -123,6 +125,26 @@ TEST_CASE("random commands of every data type get redis-server's replies") {
 TEST_CASE("random commands get redis-server's replies from three nodes, asked in turn") {
   contest both{three_nodes()};
   play_sequences(both, false);
+}
+
+TEST_CASE("random scores have redis-server's digits") {
+  oracle redis;
+  troupe::testing::state_machine ours{false};
+  std::mt19937_64 random{number_from("TROUPE_SEED", 1)};
+  for (int round = 0; round < (is_oracle_7_2() ? 1000 : 5); ++round) {
+    std::vector<std::string> add{"ZADD", "z"};
+    for (int i = 0; i < 1000; ++i) {
+      const auto bits = random() % (std::uint64_t{0x7ff} << 52); // Those of a finite number.
+      add.push_back(i % 2 == 0 ? std::to_string(bits >> random() % 60) + "e-" + std::to_string(i / 2 % 25)
+                               : troupe::commands::text_of(std::bit_cast<double>(i < 20 ? bits >> 52 << 52 : bits)));
+      add.push_back(std::to_string(i));
+    }
+    REQUIRE(ours.ask(add) == redis.ask(add));
+    const auto wanted = elements_of(redis.ask({"ZPOPMIN", "z", "1000"}));
+    const auto got = elements_of(ours.ask({"ZPOPMIN", "z", "1000"}));
+    for (std::size_t i = 0; i < wanted.size(); ++i)
+      REQUIRE(got.at(i) == wanted[i]);
+  }
 }
 
 TEST_CASE("newer commands get the replies of Redis 8 and Valkey 9") {

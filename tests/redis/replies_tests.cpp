@@ -4,6 +4,7 @@
 #include "app/commands/call.hpp"
 #include "tests/redis/oracle.hpp"
 #include "tests/redis/replies.hpp"
+#include "tests/redis/rules.hpp"
 #include "tests/redis/state_machine.hpp"
 
 #include <doctest/doctest.h>
@@ -49,7 +50,7 @@ std::size_t compare(const std::filesystem::path& file, bool resp3) {
     ++number;
     const bool has_order = !line.starts_with('~');
     const auto words = words_of(std::string_view{line}.substr(has_order ? 0 : 1));
-    if (words.empty() || line.starts_with('#'))
+    if (words.empty() || line.starts_with('#') || stays_as_in_7_0(words))
       continue;
     if (words.front() == "sleep") {
       std::this_thread::sleep_for(std::chrono::milliseconds{std::stoi(words.at(1))});

@@ -104,7 +104,7 @@ bool has_order(const std::string& key, oracle* redis) {
   if (redis == nullptr)
     return false;
   const auto encoding = text_of(redis->ask({"OBJECT", "ENCODING", key}));
-  return encoding == "intset" || encoding == "listpack";
+  return encoding == "intset" || (encoding == "listpack" && redis->ask({"TYPE", key}) != "+set\r\n");
 }
 
 } // namespace
@@ -154,7 +154,8 @@ bool agree(const words& command, const std::string& wanted, const std::string& g
   if (name == "dump") // What has no order has another one.
     return wanted.size() == got.size() && !has_order(command[1], redis);
   if (name == "xinfo")
-    return is_nearly(without_tree(wanted), without_tree(without_activity(got)), most_milliseconds);
+    return is_nearly(without_tree(wanted), without_tree(is_oracle_7_2() ? got : without_activity(got)),
+                     most_milliseconds);
   if (name == "object") {
     // Of present contents alone, while Redis keeps a form that it once chose; nobody knows how long a key was not asked
     // for.
@@ -176,7 +177,19 @@ bool is_by_member(const words& command) {
   return name_of(command).find("lex") != std::string::npos || has_word(command, "BYLEX");
 }
 
+bool stays_as_in_7_0(const words& command) {
+  if (!is_oracle_7_2())
+    return false;
+  const auto name = name_of(command);
+  const auto number = command.size() > 2 ? std::fabs(std::strtod(command[2].c_str(), nullptr)) : 0;
+  const bool overflows_in_redis = (name == "lset" && number >= 0x1p31) || (name == "restore" && number > 9e18);
+  return overflows_in_redis || name == "dump" || (name == "object" && has_word(command, "ENCODING"))
+      || (name == "function" && has_word(command, "DUMP") && command.size() == 2);
+}
+
 bool is_promised(const words& command, oracle& redis) {
+  if (stays_as_in_7_0(command))
+    return false;
   const auto name = name_of(command);
   if (name == "set") // Redis takes a repeated IFEQ, and Valkey does not.
     return std::ranges::count(command, "IFEQ") < 2;

@@ -34,4 +34,7 @@ namespace troupe::testing {
 [[nodiscard]] bool is_drawn_alike(const std::vector<std::string>& command, const std::string& wanted,
                                   const std::string& got, const std::string& source);
 
+/// Returns whether the oracle is Redis 7.2, and Troupe keeps 7.0's result for this command.
+[[nodiscard]] bool stays_as_in_7_0(const std::vector<std::string>& command);
+
 } // namespace troupe::testing

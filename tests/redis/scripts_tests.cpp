@@ -4,6 +4,7 @@
 #include "tests/clients/clients.hpp"
 #include "tests/redis/oracle.hpp"
 #include "tests/redis/replies.hpp"
+#include "tests/redis/rules.hpp"
 
 #include <fstream>
 
@@ -35,7 +36,7 @@ void compare(const std::string& file, std::uint16_t port, const std::string& pro
   int number = 0;
   for (std::string line; std::getline(lines, line);) {
     ++number;
-    if (line.starts_with('#'))
+    if (line.starts_with('#') || stays_as_in_7_0(command_in(line)))
       continue;
     const auto for_redis = with_dump_of(ours, command_in(line));
     const auto reply = ours.ask(with_dump_of(redis, command_in(line)));
@@ -49,7 +50,7 @@ void compare(const std::string& file, std::uint16_t port, const std::string& pro
 } // namespace
 
 TEST_CASE("every reply to scripts and functions is redis-server's, byte for byte") {
-  served_cluster nodes{{"--state-hash-entries", "10"}};
+  served_cluster nodes{{"--state-hash-entries", "10", "--max-feature-level", std::to_string(level_of_oracle(3))}};
   for (const auto* file : {"eval.lines", "language.lines", "libraries.lines", "functions.lines"}) {
     compare(file, nodes.cluster.at(nodes.leader).client.port, "2");
     compare(file, nodes.cluster.at(nodes.follower).client.port, "3");

@@ -2,6 +2,7 @@
 #include "tests/app/fake_gateway.hpp"
 #include "tests/redis/oracle.hpp"
 #include "tests/redis/replies.hpp"
+#include "tests/redis/rules.hpp"
 
 #include <doctest/doctest.h>
 
@@ -415,6 +416,7 @@ void compare(std::string_view asked, bool resp3) {
   oracle redis;
   auto house = resp::fake_gateway{};
   house.core.node().settings = resp::server_settings{{{"enable-debug-command", "yes"}}};
+  house.core.node().level = level_of_oracle(1);
   const auto client = house.client_comes();
   const std::vector<std::string> hello{"HELLO", resp3 ? "3" : "2"};
   static_cast<void>(redis.ask(hello));
@@ -428,7 +430,7 @@ void compare(std::string_view asked, bool resp3) {
       house.step(resp::node_status{});
       reply += house.asks(client, "");
     }
-    if (reply != wanted)
+    if (reply != wanted && !stays_as_in_7_0(words))
       FAIL_CHECK((line + (resp3 ? " in RESP3:" : ":") + "\n  redis-server " + shown(wanted) + "\n  troupe       "
                   + shown(reply)));
   }

@@ -4,6 +4,7 @@
 
 #include "app/kv/databases.hpp"
 #include "tests/redis/contestant.hpp"
+#include "tests/redis/oracle.hpp"
 
 #include <cstdint>
 #include <string>
@@ -15,7 +16,9 @@ class state_machine final : public contestant {
 public:
   /// `waits`: a command that waits is asked as by a client of its own, whose time is over at once; else as in a
   /// transaction.
-  explicit state_machine(bool resp3, bool waits = false) : resp3_{resp3}, waits_{waits} {}
+  explicit state_machine(bool resp3, bool waits = false) : resp3_{resp3}, waits_{waits} {
+    all_.context().level = level_of_oracle(1);
+  }
 
   void select(const std::string& database) override { database_ = static_cast<std::uint8_t>(std::stoi(database)); }
 

@@ -58,7 +58,8 @@ private:
 contestant_maker three_nodes() {
   // The nodes also take snapshots and compare their states meanwhile.
   const auto nodes = std::make_shared<served_cluster>(
-      std::vector<std::string>{"--snapshot-log-entries", "2000", "--state-hash-entries", "100"});
+      std::vector<std::string>{"--snapshot-log-entries", "2000", "--state-hash-entries", "100", "--max-feature-level",
+                               std::to_string(level_of_oracle(3))});
   return [nodes](bool resp3) { return std::make_unique<cluster_client>(*nodes, resp3); };
 }
 

@@ -20,8 +20,8 @@ user_commands(const users::user_table& saved, const resp_reply& listed, const st
   constexpr auto name_at = std::string_view{"user "}.size();
   std::set<std::string> kept;
   for (const auto& each : listed.elements)
-    if (const auto& line = each.text;
-        !replaces && line.size() > name_at && line != "user default on nopass ~* &* +@all")
+    if (const auto& line = each.text; !replaces && line.size() > name_at && line != "user default on nopass ~* &* +@all"
+        && line != "user default on nopass sanitize-payload ~* &* +@all")
       kept.insert(line.substr(name_at, line.find(' ', name_at) - name_at));
   std::vector<std::vector<std::string>> commands;
   for (const auto& [name, rules] : saved.all()) {

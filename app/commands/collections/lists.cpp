@@ -72,6 +72,7 @@ void rpop(call& c) {
 /// All that take from the first of several lists, or move an element.
 void pop_first_of(call& c) {
   const auto wanted = list_pop_of(c);
+  c.check_timeout(wanted.timeout);
   if (pop_first(c, wanted))
     return;
   if (!wanted.timeout || !c.wait(*wanted.timeout))
@@ -242,12 +243,14 @@ void lpos(call& c) {
       call::refuse(syntax_error);
     if (c.is(i, "rank")) {
       const auto rank = c.integer(i + 1);
+      if (rank == INT64_MIN && c.has_level(redis_7_2_level))
+        call::refuse("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
       if (rank == 0)
         call::refuse(
             "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative "
             "to start from the end of the list");
       how.is_backwards = rank < 0;
-      // Redis cannot negate the least number. It finds the last element by it, and with COUNT all.
+      // Redis 7.0 cannot negate the least number. It finds the last element by it, and with COUNT all.
       is_least = rank == std::numeric_limits<std::int64_t>::min();
       how.skipped = is_least ? 0 : size_of(rank) - 1;
     } else if (c.is(i, "count")) {

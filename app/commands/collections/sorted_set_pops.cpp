@@ -116,6 +116,7 @@ void zpopmax(call& c) {
 
 void pop_first_members(call& c) {
   const auto wanted = sorted_set_pop_of(c);
+  c.check_timeout(wanted.timeout);
   if (pop_first(c, wanted))
     return;
   if (!wanted.timeout || !c.wait(*wanted.timeout))

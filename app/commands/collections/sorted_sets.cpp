@@ -214,7 +214,8 @@ void zscan(call& c) {
     c.reply.require_room(found.size());
     count += 2;
     reply::append_bulk(found, each.member);
-    reply::append_bulk(found, value->is_small() ? plain_text_of(each.score) : text_of(each.score));
+    const auto as_text = !value->is_small() ? text_of : c.has_level(redis_7_2_level) ? short_text_of : plain_text_of;
+    reply::append_bulk(found, as_text(each.score));
   };
   const auto next = value->scan(cursor, options.count, see, options.form);
   say_scanned(c, next, count, found);

@@ -151,15 +151,21 @@ claim_options claim_options_of(const call& c, std::size_t i) {
   return options;
 }
 
-/// The number of the consumer that argument 3 names. It is heard of by this.
-std::uint64_t claiming_consumer(const call& c, stream_value& stream, kv::generation now, std::uint64_t group) {
+/// The number of the consumer that argument 3 names. It is heard of by this, in Redis 7.0 only if it `claims`.
+std::uint64_t claiming_consumer(const call& c, stream_value& stream, kv::generation now, std::uint64_t group,
+                                bool claims) {
+  if (!claims && !c.has_level(redis_7_2_level))
+    return 0;
   const auto known = stream.find_consumer(group, c[3]);
   if (!known)
     c.notify(event_class::stream, "xgroup-createconsumer");
   auto consumer = known.value_or(stream_value::consumer{});
   consumer.name = c[3];
   consumer.seen = c.now();
-  consumer.active.reset();
+  if (claims)
+    consumer.active.reset();
+  else
+    consumer.active = known ? known->active.value_or(known->seen) : -1;
   stream.put_consumer(now, group, consumer);
   return consumer.number;
 }
@@ -212,7 +218,7 @@ void xclaim(call& c) {
   }
   tell_claimed(c, found.stream, claimed, options.only_ids); // First: if it is too large nothing is claimed.
   const bool moves_last = options.last > found.last;
-  if (claimed.empty() && gone.empty() && !moves_last)
+  if (claimed.empty() && gone.empty() && !moves_last && !c.has_level(redis_7_2_level))
     return;
 
   auto stream = open_bookkeeping(c, c[1]);
@@ -225,7 +231,7 @@ void xclaim(call& c) {
   }
   for (const auto id : gone)
     stream->erase_delivery(now, group, id);
-  const auto consumer = claimed.empty() ? 0 : claiming_consumer(c, *stream, now, group);
+  const auto consumer = claiming_consumer(c, *stream, now, group, !claimed.empty());
   for (const auto id : claimed) {
     const auto old = stream->find_delivery(group, id);
     const auto count = (old ? old->count : 1) + (options.only_ids ? 0 : 1);
@@ -281,13 +287,13 @@ void xautoclaim(call& c) {
   c.reply.array(gone.size());
   for (const auto id : gone)
     say(c.reply, id);
-  if (taken.empty() && gone.empty())
+  if (taken.empty() && gone.empty() && !c.has_level(redis_7_2_level))
     return;
   auto stream = open_bookkeeping(c, c[1]);
   const auto now = stream.now();
   for (const auto id : gone)
     stream->erase_delivery(now, group, id);
-  const auto consumer = taken.empty() ? 0 : claiming_consumer(c, *stream, now, group);
+  const auto consumer = claiming_consumer(c, *stream, now, group, !taken.empty());
   for (const auto& each : taken)
     stream->put_delivery(now, group, {each.id, consumer, c.now(), each.count + (only_ids ? 0 : 1)});
 }

@@ -23,6 +23,13 @@ std::int64_t timeout_at(const call& c, std::size_t i) {
   return timeout;
 }
 
+[[noreturn]] void refuse_unbalanced(const call& c, bool is_group) {
+  const bool is_7_2 = c.has_level(redis_7_2_level);
+  const auto* name = is_group ? "'xreadgroup'" : "'xread'";
+  refuse_naming({"ERR Unbalanced ", is_7_2 ? name : "XREAD", " list of streams: for each stream key an ID or '",
+                 is_7_2 && is_group ? ">" : "$", "' must be specified."});
+}
+
 stream_value::group group_of(const call& c, const stream_read& wanted, std::string_view key) {
   const auto* stream = c.find<stream_value>(key);
   const auto group = stream != nullptr ? stream->find_group(wanted.group) : std::nullopt;
@@ -88,7 +95,7 @@ stream_read stream_read_of(const call& c) {
     call::refuse(syntax_error);
   const auto count = (c.size() - first_key) / 2;
   if ((c.size() - first_key) % 2 != 0)
-    call::refuse("ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified.");
+    refuse_unbalanced(c, is_group);
   if (is_group && !wanted.has_group)
     call::refuse("ERR Missing GROUP option for XREADGROUP");
   for (std::size_t i = 0; i < count; ++i)
@@ -172,7 +179,9 @@ void note(call& c, const stream_read& wanted, std::string_view key, given& to) {
     c.db.notify(event_class::stream, "xgroup-createconsumer", key);
   auto consumer = known.value_or(stream_value::consumer{});
   consumer.name = wanted.consumer;
-  if (c.knows_newer() && to.group.last == stream->find_group(wanted.group)->last) // It has got no new entry.
+  const bool is_inactive = to.group.last == stream->find_group(wanted.group)->last // It has got no new entry.
+      || (wanted.acknowledges && c.has_level(redis_7_2_level));
+  if (c.knows_newer() && is_inactive)
     consumer.active = known ? known->active.value_or(known->seen) : -1;
   else
     consumer.active.reset();
@@ -190,6 +199,7 @@ void note(call& c, const stream_read& wanted, std::string_view key, given& to) {
 
 bool collect(call& c, const stream_read& wanted, bool has_waited) {
   const auto begin = c.reply.out().size();
+  const bool is_7_2 = c.has_level(redis_7_2_level);
   std::uint64_t count = 0;
   std::map<std::string_view, given> all_given;
   for (const auto& each : wanted.sources) {
@@ -198,9 +208,10 @@ bool collect(call& c, const stream_read& wanted, bool has_waited) {
         ? &all_given.try_emplace(each.key, given{group_of(c, wanted, each.key), {}}).first->second
         : nullptr;
     const auto after = each.is_new ? to->group.last : each.after;
-    // Who has waited is also given what is gone already: an empty row.
+    // In Redis 7.0, who has waited is also given what is gone already: an empty row.
     const auto has_more = [&] {
-      return has_waited ? after < stream->last : stream->size() > 0 && after < stream->at(stream->size() - 1).id;
+      return has_waited && !is_7_2 ? after < stream->last
+                                   : stream->size() > 0 && after < stream->at(stream->size() - 1).id;
     };
     const bool is_history = wanted.has_group && !each.is_new;
     if (!is_history && (stream == nullptr || !has_more()))
@@ -218,9 +229,7 @@ bool collect(call& c, const stream_read& wanted, bool has_waited) {
     if (to != nullptr)
       to->is_told = true;
   }
-  if (count == 0)
-    return false;
-  if (!has_waited) { // A client that has waited gets what later writes have added, and those had room.
+  if (count > 0 && !has_waited) { // A client that has waited gets what later writes have added, and those had room.
     constexpr std::uint64_t delivery_bytes = 84;
     std::uint64_t deliveries = 0;
     for (const auto& [key, each] : all_given)
@@ -228,10 +237,12 @@ bool collect(call& c, const stream_read& wanted, bool has_waited) {
     c.require_memory(delivery_bytes * deliveries);
   }
   for (const auto& each : wanted.sources)
-    if (const auto found = all_given.find(each.key); found != all_given.end() && found->second.is_told) {
+    if (const auto found = all_given.find(each.key); found != all_given.end() && (is_7_2 || found->second.is_told)) {
       note(c, wanted, each.key, found->second);
       all_given.erase(found);
     }
+  if (count == 0)
+    return false;
   std::string head;
   if (reply_writer writer{head, c.reply.resp3()}; writer.resp3())
     writer.map(count);
@@ -243,6 +254,7 @@ bool collect(call& c, const stream_read& wanted, bool has_waited) {
 
 void xread(call& c) {
   const auto wanted = stream_read_of(c);
+  c.check_timeout(wanted.wait);
   if (collect(c, wanted))
     return;
   if (!wanted.wait || !c.wait(*wanted.wait))

@@ -34,9 +34,10 @@ struct stream_read {
 /// Reads the arguments of either command. Throws `refused` if it cannot be carried out.
 [[nodiscard]] stream_read stream_read_of(const call& c);
 
-/// Appends the reply, and notes what the consumer is given. False, and nothing done, if there is nothing to give.
-/// Throws `refused` if a key has come to stand for something else, or a group is gone. A client that `has_waited` is
-/// also served by an entry that was deleted at once.
+/// Appends the reply, and notes what the consumer is given. Returns false if there is nothing to give.
+/// Throws `refused` if a key has come to stand for something else, or a group is gone.
+/// Below `redis_7_2_level`, a consumer counts as seen only where it gets a reply.
+/// A client that `has_waited` is then also served by an entry that was deleted at once.
 [[nodiscard]] bool collect(call& c, const stream_read& wanted, bool has_waited = false);
 
 } // namespace troupe::commands

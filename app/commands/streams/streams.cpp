@@ -91,16 +91,17 @@ std::uint64_t count_to_trim(const call& c, const stream_value& stream, const tri
 }
 
 /// The id of a new entry.
-stream_id new_id(stream_id last, const std::optional<written_id>& wanted, std::int64_t now) {
+stream_id new_id(const call& c, stream_id last, const std::optional<written_id>& wanted) {
   const auto next = kv::id_after(last);
   if (!next)
     call::refuse("ERR The stream has exhausted the last possible ID, unable to add more items");
   if (!wanted)
-    return std::max(*next, stream_id{static_cast<std::uint64_t>(now), 0});
+    return std::max(*next, stream_id{static_cast<std::uint64_t>(c.now()), 0});
   if (wanted->has_any_seq && wanted->ms == last.ms) {
-    if (next->ms != last.ms)
-      call::refuse("ERR Elements are too large to be stored"); // Redis's words for it.
-    return *next;
+    if (next->ms == last.ms)
+      return *next;
+    if (!c.has_level(redis_7_2_level))
+      call::refuse("ERR Elements are too large to be stored"); // Redis 7.0's words for it.
   }
   const stream_id id{wanted->ms, wanted->seq.value_or(0)};
   if (id <= last)
@@ -122,7 +123,7 @@ void xadd(call& c) {
   const auto* found = c.find<stream_value>(c[1]);
   if (found == nullptr && !options.makes_stream)
     return c.reply.null();
-  const auto id = new_id(found != nullptr ? found->last : stream_id{}, wanted, c.now());
+  const auto id = new_id(c, found != nullptr ? found->last : stream_id{}, wanted);
   auto stream = c.open<stream_value>(c[1]);
   stream->add(stream.now(), id, parts, c.all.shared().channels.settings().block_entries);
   c.notify(event_class::stream, "xadd");
@@ -224,6 +225,9 @@ void xsetid(call& c) {
   const auto* found = c.find<stream_value>(c[1]);
   if (found == nullptr)
     call::refuse(no_such_key);
+  // The source of an import may be Redis 7.0, which allows this.
+  if (id < found->greatest_deleted && c.has_level(redis_7_2_level) && !c.all.shared().notes.is_importing())
+    call::refuse("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
   if (found->size() > 0 && id < found->at(found->size() - 1).id)
     call::refuse("ERR The ID specified in XSETID is smaller than the target stream top item");
   if (added && found->size() > *added)

@@ -26,6 +26,8 @@ public:
   virtual void log(int level, std::string_view text) = 0;
   /// Returns the error if the script must end now, or else an empty string. Called every few microseconds.
   [[nodiscard]] virtual std::string why_to_stop() = 0;
+  /// Returns the feature level of the script's entry.
+  [[nodiscard]] virtual unsigned level() const { return 1; }
   /// A library is compiled, and its top level is about to run.
   virtual void begin_library() {}
   /// Returns whether Lua may allocate `bytes` more, and so hold `state_bytes`. If not, `why_to_stop` has the error.

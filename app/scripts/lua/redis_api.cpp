@@ -1,6 +1,7 @@
-// The table `redis`, as scripts see it and as libraries do while they are loaded. The errors are those of Redis 7.0.
+// The table `redis`, as scripts see it and as libraries do while they are loaded. The errors are those of Redis.
 #include "app/protocol/numbers.hpp"
 #include "app/protocol/reply.hpp"
+#include "app/protocol/reply_writer.hpp"
 #include "app/scripts/lua/context.hpp"
 
 #include <openssl/sha.h>
@@ -16,8 +17,14 @@ namespace {
 constexpr int highest_log_level = 3;
 constexpr int all_replication = 3;
 
-/// Redis writes 17 digits, where Lua's own conversion has 14.
-std::string argument_of(double number) {
+bool follows_7_2(lua_State* lua) {
+  return lua_context::of(lua).host->level() >= commands::redis_7_2_level;
+}
+
+/// Redis writes up to 17 digits, where Lua's own conversion has 14.
+std::string argument_of(lua_State* lua, double number) {
+  if (follows_7_2(lua))
+    return commands::short_text_of(number);
   const bool is_small_integer = number != 0 && std::fabs(number) < 0x1p53 && number == std::trunc(number);
   return is_small_integer ? std::to_string(static_cast<std::int64_t>(number)) : commands::text_of(number);
 }
@@ -28,7 +35,7 @@ std::string_view read_command(lua_State* lua, std::vector<std::string_view>& wor
   words.reserve(static_cast<std::size_t>(count));
   for (int i = 1; i <= count; ++i) {
     if (const auto type = lua_type(lua, i); type == LUA_TNUMBER) {
-      push_text(lua, argument_of(lua_tonumber(lua, i)));
+      push_text(lua, argument_of(lua, lua_tonumber(lua, i)));
       lua_replace(lua, i);
     } else if (type != LUA_TSTRING) {
       return "ERR Lua redis lib command arguments must be strings or integers";
@@ -138,7 +145,9 @@ int write_log(lua_State* lua) {
 /// Every write is replicated, whatever the flags.
 int set_replication(lua_State* lua) {
   if (lua_gettop(lua) != 1)
-    raise_reply(lua, "ERR redis.set_repl() requires two arguments.");
+    raise_reply(lua,
+                follows_7_2(lua) ? "ERR redis.set_repl() requires one argument."
+                                 : "ERR redis.set_repl() requires two arguments.");
   if ((truncated(lua_tonumber(lua, 1)) & ~std::int64_t{all_replication}) != 0)
     raise_reply(lua, "ERR Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.");
   return 0;

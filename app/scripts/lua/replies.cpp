@@ -1,4 +1,4 @@
-// Replies of commands become Lua values, and a script's value becomes a reply, by the rules of Redis 7.0.
+// Replies of commands become Lua values, and a script's value becomes a reply, by the rules of Redis.
 #include "app/protocol/reply_writer.hpp"
 #include "app/scripts/lua/context.hpp"
 
@@ -88,7 +88,9 @@ std::string on_one_line(std::string_view text) {
 class value_writer {
 public:
   value_writer(lua_State* lua, const invocation& with)
-      : lua_{lua}, most_bytes_{with.most_reply_bytes}, reply_{out_, with.resp3} {}
+      : lua_{lua}, most_bytes_{with.most_reply_bytes}, reply_{out_, with.resp3} {
+    reply_.set_level(context_.host->level());
+  }
 
   std::string reply() && {
     write(0);

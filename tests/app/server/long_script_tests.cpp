@@ -1,10 +1,14 @@
 // A node's clients while a leader reports a long script.
+#include "app/commands/scripts/function_statistics.hpp"
+#include "messages/single_entry.hpp"
 #include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 
 #include <chrono>
 #include <cstdint>
+#include <string>
+#include <vector>
 
 namespace troupe::resp::long_script_tests {
 
@@ -48,6 +52,37 @@ TEST_CASE("long scripts: SCRIPT KILL replies OK only once the leader has reporte
   }
   house.wakes();
   CHECK(house.hears(id) == (report.is_killed ? "+OK\r\n" : "-NOTBUSY No scripts in execution right now.\r\n"));
+}
+
+TEST_IN_BOTH_MODES("long scripts: FUNCTION STATS stops waiting for the store once a function is reported") {
+  fake_gateway house;
+  house.core.node().level = 2;
+  const auto id = house.client_comes();
+  house.says(id, "FUNCTION STATS\r\n");
+  house.turn_ends();
+  auto report = running_at(house.core.node().home.node, 6s);
+  report.label = commands::function_label("f", {});
+  house.step(report);
+  house.passed += 50ms;
+  house.wakes();
+  CHECK(house.hears(id).find("name\r\n$1\r\nf\r\n$7\r\ncommand\r\n*0\r\n$11\r\nduration_ms\r\n:6050\r\n")
+        != std::string::npos);
+  CHECK(house.asks(id, "PING\r\n") // The store's late answer arrives meanwhile.
+        == "-BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.\r\n");
+}
+
+TEST_CASE("long scripts: a report with a label is followed by one in the form of release 0.4") {
+  auto report = running_at(1, 5us);
+  report.label = "f";
+  std::vector<std::string> sent;
+  evaluation_report known;
+  for (const auto& each : for_all_releases(report)) {
+    const auto message = make_forward(each, peer_id{2});
+    sent.emplace_back(first_entry(message.block).content);
+    static_cast<void>(known.follow(decode_evaluation_report(message.about, sent.back()).value()));
+  }
+  CHECK(sent.at(1) == std::string{0, 1, 1, 5, 0, 1});
+  CHECK(known.label == "f");
 }
 
 TEST_IN_BOTH_MODES("long scripts: a client is idle neither while it waits, nor just after its reply") {
