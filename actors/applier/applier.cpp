@@ -32,6 +32,8 @@ public:
                                           caf::anon_send(self, view_released{});
                                         }});
     });
+    if (parts.options.state_hash_entries == 0)
+      core_.ignore_hashes();
     if (service_)
       monitor(service_);
     set_down_handler([this](const caf::down_msg& m) {

@@ -291,13 +291,16 @@ std::shared_ptr<const agenda_report> applier_core::report_agenda() const {
 // Every node hashes its state at this entry. The entry also says what the leader had at an earlier one.
 void applier_core::compare_hashes(const entry_view& place) {
   constexpr std::size_t remembered = 16;
+  if (!checks_hashes_)
+    return;
   const auto claim = decode_hashed_place(place.content);
   for (const auto& mine : hashes_)
     if (claim && mine.index == claim->index && mine.hash != claim->hash)
       throw std::runtime_error{"the state after index " + text(mine.index) + " is not the leader's (hash "
                                + std::to_string(mine.hash) + ", the leader's " + std::to_string(claim->hash)
                                + "): it was damaged in memory, or the state machine is not deterministic. A restart "
-                                 "builds it anew from snapshot and log. A changed program needs a new version"};
+                                 "builds it anew from snapshot and log. A changed program needs a new version. If "
+                                 "every restart stops here, see \"Replicas that differ\" in replicated-actors.md"};
   if (const auto hash = machine_->state_hash()) {
     const auto of_sessions = sessions_.empty() ? 0 : crc32c(sessions_.encode());
     hashes_.push_back({place.index, *hash ^ of_sessions ^ (agenda_ != nullptr ? agenda_->checksum() : 0)});

@@ -62,6 +62,9 @@ public:
   /// See `view_guard::set_sender`. `view_released` is to follow each call.
   void set_release_sender(view_guard::release_sender send) { views_.set_sender(std::move(send)); }
 
+  /// The applier neither hashes the state nor checks a logged hash.
+  void ignore_hashes() { checks_hashes_ = false; }
+
 private:
   class service_machine;
   using entries = entries_workload<awaiting>;
@@ -149,6 +152,7 @@ private:
   bool was_applying_ = false;       ///< The last `work_on` has worked on entries.
   duration applying_{};             ///< Spent on entries since the last `applied`.
   std::deque<hashed_place> hashes_; ///< The newest few: the leader may speak of an earlier one than the last.
+  bool checks_hashes_ = true;
   std::multimap<log_index, answer_queries> held_;
   bool is_held_timer_set_ = false;
   struct {
