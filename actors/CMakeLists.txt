@@ -3,6 +3,7 @@
 set(actors
     local_message.cpp
     logging.cpp
+    layout_file.cpp
     node.cpp
     running_node.cpp
     managed_node.cpp

@@ -1,4 +1,5 @@
 #include "actors/running_node.hpp"
+#include "actors/layout_file.hpp"
 #include "actors/link/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
@@ -332,6 +333,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   const auto replicas = options.shards ? open_replicas(files, directory_->path(), log) : nullptr;
   directory_->remember_log();
   log_recovery(options.self, *directory_, store->report());
+  const auto used_version = store->report().records > 0 ? version_in(levels_now.own.promised) : program_version{};
 
   auto remotes = options.peers;
   remotes.erase(options.self);
@@ -373,12 +375,15 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
     parts.machine = shards_->root_machine(std::move(parts.machine));
   }
   const session_id session{directory_->uuid(), directory_->boot(), directory_->start_ids().front()};
+  const auto program = parts.machine;
   troupe_ =
       make_peer(system_, std::move(parts), members, {levels_now, caf::actor_cast<promise_keeper>(keeper_), session});
 
   guard_ = system_.spawn(watch_over, troupe_.peer, on_end);
   if (shards_)
     shards_->attach(troupe_.peer, replicas);
+  if (program) // `make_peer` has checked the snapshot, so no layout is recorded that contradicts it.
+    check_and_record_layouts(files, directory_->path(), *program, used_version);
 
   std::map<peer_id, acquaintance> known;
   for (const auto& [id, disk] : directory_->known_peers())

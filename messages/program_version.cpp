@@ -26,7 +26,7 @@ void require_layout(const state_machine& machine, program_version version, const
     return;
   throw std::runtime_error{
       "the state's layout has changed without a conversion: its field " + std::to_string(differs - saved.begin() + 1)
-      + " is not as in the snapshot, which is of program version " + std::to_string(version)
+      + " is not as in the stored data, which are of program version " + std::to_string(version)
       + ". Nothing is lost. Run the former program, or keep the former struct and give the new one `using version = "
         "troupe::state_version<"
       + std::to_string(version + 1) + ", former>` and a `convert`"};

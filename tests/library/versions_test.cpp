@@ -7,6 +7,7 @@
 #include "troupe/shards.hpp"
 
 #include <deque>
+#include <filesystem>
 
 namespace troupe::library {
 
@@ -237,13 +238,31 @@ TEST_CASE("A changed state without a conversion is reported at the start, and lo
   CHECK(job_nodes::ask(one.test, one.start(0), take_job{"a", 0}) == puts);
 }
 
+TEST_CASE("A changed state is reported without a snapshot too, but appended fields and older directories start") {
+  job_nodes one{1};
+  auto config = one.config(0);
+  config.options.snapshots = {};
+  const auto file = config.data_directory + "/layout";
+  using first = replicated<state_with<int>>;
+  using changed = replicated<state_with<float>>;
+  CHECK(first{one.system, config}.read("").get().refused == std::nullopt);
+  CHECK_THROWS_WITH((changed{one.system, config}), Contains("changed without a conversion: its field 1"));
+  CHECK_NOTHROW(replicated<state_with<int, int>>{one.system, config});
+  CHECK_THROWS_WITH((first{one.system, config}), Contains("its field 2"));
+  CHECK(std::filesystem::remove(file));
+  CHECK_NOTHROW(first{one.system, config});
+  std::filesystem::resize_file(file, 9);
+  CHECK_NOTHROW(first{one.system, config});
+  CHECK_THROWS_WITH((changed{one.system, config}), Contains(file.c_str()));
+}
+
 TEST_CASE("An exception names its place and the way back, and a mended program passes the entry") {
   job_nodes one{1};
   std::promise<std::string> words;
   auto config = one.config(0);
   config.options.snapshots = {};
   config.on_end = [&](const node_end& end) { words.set_value(end.words); };
-  CHECK(!job_nodes::ask(one.test, replicated<state_with<int>>{one.system, config}, put_job{"a"}));
+  CHECK(!job_nodes::ask(one.test, replicated<state_with<decltype(jobs_1::puts)>>{one.system, config}, put_job{"a"}));
   const doctest::String reported = words.get_future().get().c_str();
   CHECK(reported == Contains("the handler of \"put\" has thrown at entry "));
   CHECK(reported == Contains(": map::at. Nothing is lost"));
