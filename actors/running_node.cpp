@@ -1,6 +1,7 @@
 #include "actors/running_node.hpp"
 #include "actors/layout_file.hpp"
 #include "actors/link/log_throttle.hpp"
+#include "actors/link/loopback_name.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/escaped_exception.hpp"
@@ -337,6 +338,9 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
 
   auto remotes = options.peers;
   remotes.erase(options.self);
+  const auto unreachable = check_loopback_name(options.listen, remotes);
+  if (!unreachable.empty())
+    logs().warn("event=listens_on_loopback why={}", in_log_quotes(unreachable));
   keeper_ = system_.spawn<identity_keeper, caf::detached>(directory_, on_end);
 
   link_options link;
@@ -398,13 +402,14 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   if (link.is_founded)
     caf::anon_send(troupe_.peer, begin{});
   else
-    found(link.me, options.peers, on_end);
+    found(link.me, options.peers, on_end, unreachable);
 }
 
 /// The others are asked, and Raft begins when all have agreed.
 void running_node::found(const link_identity& me, const std::map<peer_id, endpoint>& members,
-                         const node_end_handler& on_end) {
+                         const node_end_handler& on_end, const std::string& obstacle) {
   founder_parts parts;
+  parts.obstacle = obstacle;
   parts.me = me;
   for (const auto& [id, address] : members)
     parts.members[id] = to_string(address);

@@ -98,7 +98,8 @@ private:
   void open(file_system& files, node_options options, std::shared_ptr<state_machine> machine,
             const node_end_handler& handler);
   [[nodiscard]] membership open_directory(file_system& files, node_options& options);
-  void found(const link_identity& me, const std::map<peer_id, endpoint>& members, const node_end_handler& on_end);
+  void found(const link_identity& me, const std::map<peer_id, endpoint>& members, const node_end_handler& on_end,
+             const std::string& obstacle);
 
   caf::actor_system& system_;
   std::shared_ptr<data_directory> directory_;

@@ -109,9 +109,12 @@ private:
   }
 
   void report() {
-    if (founding_.waits_for() == said_)
+    auto words = founding_.waits_for();
+    if (!words.empty() && !parts_.obstacle.empty())
+      words += "; " + parts_.obstacle;
+    if (words == said_)
       return;
-    said_ = founding_.waits_for();
+    said_ = std::move(words);
     for (const auto& watcher : watchers_)
       send(watcher, founding_news{said_});
   }

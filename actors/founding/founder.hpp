@@ -33,6 +33,7 @@ struct founder_parts {
   acceptor_actor acceptor; ///< Made with `is_founded` false.
   peer_actor peer;         ///< Gets `begin` once the cluster is founded.
   node_end_handler on_end;
+  std::string obstacle; ///< Why the others may not reach this node. It is reported with what the node waits for.
 };
 
 /// Ends a node that a peer has refused for its disk. First records that in `directory`, for the next start.

@@ -1,4 +1,5 @@
 // What a name in an address stands for, where the hosts file gives it several addresses.
+#include "actors/link/loopback_name.hpp"
 #include "tests/process/real_cluster.hpp"
 #include "tests/process/small_disks.hpp"
 
@@ -81,4 +82,16 @@ TEST_CASE("A node whose client address is localhost serves on IPv4 and on IPv6, 
   CHECK(self.process->wait(20s)->words() == "exit code 1");
   CHECK_MESSAGE(contents(self.log).find("(" + taken + "): Address already in use") != std::string::npos,
                 one.log_tails());
+}
+
+TEST_CASE("A node's own name on loopback is reported only if a peer is remote") {
+  TROUPE_NEEDS_SMALL_DISKS();
+  const other_hosts hosts{"127.0.1.1 db1\n127.0.1.2 near\n192.0.2.2 far\n"};
+  const auto check = [](const char* own, const char* other) {
+    return check_loopback_name({own, 7101}, {{peer_id{2}, {other, 7101}}});
+  };
+  CHECK(check("db1", "far").find("db1:7101 resolves to the loopback address 127.0.1.1:7101") != std::string::npos);
+  CHECK(check("db1", "near") == "");
+  for (const auto* own : {"far", "0.0.0.0", "127.0.0.1"})
+    CHECK(check(own, "far") == "");
 }
