@@ -24,6 +24,21 @@ bool is_in_roster(const membership& roster, const group_member& member) {
   return found != nullptr && found->since == member.since;
 }
 
+std::set<group_member> draining_members(const shard_map& map) {
+  if (map.shards_to_move() == 0)
+    return {};
+  std::set<group_member> draining;
+  auto staying = map.notes.absent;
+  for (const auto& [id, group] : map.groups)
+    for (const auto& each : group.members)
+      if (group.is_replaced)
+        draining.insert(each);
+      else
+        staying.insert(each.id);
+  std::erase_if(draining, [&](const group_member& each) { return staying.contains(each.id); });
+  return draining;
+}
+
 std::variant<change_command, std::string> resolve(const shard_change& change, const membership& roster,
                                                   std::uint32_t replicas) {
   change_command command{change.what, change.groups, {}, change.shard, replicas};
@@ -90,6 +105,12 @@ std::variant<shard_plan, std::string> plan_change(const shard_change& change, sh
   for (const auto id : named)
     if (!facts.nodes.contains(id) && std::ranges::count(leaving, id, &group_member::id) == 0)
       return "node " + text(id) + " is not a member, or has not joined yet";
+  for (const auto& each : draining_members(map))
+    if (facts.has(each) && drains)
+      facts.nodes.erase(each.id);
+    else if (facts.has(each) && named.empty())
+      return "node " + text(each.id) + " is giving up its shards, as for a removal; wait until they have moved. "
+          + "To keep it, name all nodes in the rebalance: TROUPE SHARD REBALANCE NODE ...";
   if (!named.empty())
     std::erase_if(facts.nodes, [&](const auto& each) { return named.contains(each.first) == drains; });
   // A repair has left these nodes out. They stay out until they return.

@@ -15,6 +15,10 @@ namespace troupe::sharding {
 /// Returns whether that disk is a member of the cluster.
 [[nodiscard]] bool is_in_roster(const membership& roster, const group_member& member);
 
+/// Returns the nodes that are being drained, as for a removal: shards still move, and only replaced groups name them.
+/// A silent node that a repair has left out is not among them.
+[[nodiscard]] std::set<group_member> draining_members(const shard_map& map);
+
 /// Names each node of `change` with its disk. Otherwise returns why it cannot.
 [[nodiscard]] std::variant<change_command, std::string> resolve(const shard_change& change, const membership& roster,
                                                                 std::uint32_t replicas);

@@ -19,6 +19,14 @@ std::set<group_member> members_with_shards(const shard_map& map) {
   return members;
 }
 
+/// A node that is being drained counts as not connected, so that it gets no shards.
+cluster_facts without_draining(cluster_facts facts, const shard_map& map) {
+  for (const auto& each : draining_members(map))
+    if (facts.has(each))
+      facts.nodes.at(each.id).is_connected = false;
+  return facts;
+}
+
 std::string ids_with_commas(const std::set<peer_id>& nodes) {
   std::string all;
   for (const auto id : nodes)
@@ -64,7 +72,7 @@ placer::output placer::step(const shard_map& map, const membership& roster, cons
   if (map.configuration.joined.empty() || std::ranges::any_of(members_with_shards(map), is_unknown))
     return deletion; // The roster and the map arrive apart. A member that the roster lacks would count as removed.
   const bool plans = levels.in_force >= planning_level;
-  auto out = plans ? repair(map, facts) : mend_ring(map, roster);
+  auto out = plans ? repair(map, without_draining(facts, map)) : mend_ring(map, roster);
   const auto otherwise = [&out](output next) {
     if (out.command.empty())
       out = {std::move(next.command), std::move(next.log), std::move(out.blocked)};
@@ -195,6 +203,8 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
     std::set<peer_id> ids;
     for (const auto& each : leaving)
       ids.insert(each.id);
+    for (const auto& each : draining_members(map)) // It must get no shards when it returns.
+      absent.erase(each.id);
     plan.notes.absent.merge(absent);
     out.command = encode(plan);
     out.log = "event=shard_repair lost_nodes=" + ids_with_commas(ids) + " unplaced_shards=" + text(unplaced);

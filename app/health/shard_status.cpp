@@ -164,6 +164,8 @@ std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, co
         {"memory_full", id,
          "node " + troupe::text(id) + " is over its memory limit, so its shards refuse commands that take memory",
          "delete keys, raise its --max-memory, or add nodes and run troupe shard rebalance"});
+  for (const auto& each : sharding::draining_members(map))
+    used.insert(each.id);
   for (const auto& each : root.members)
     if (!map.groups.empty() && view.connected.contains(each.id) && !used.contains(each.id))
       problems.push_back({"no_shards", each.id, "node " + troupe::text(each.id) + " holds no shards",

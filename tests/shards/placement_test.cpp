@@ -424,6 +424,33 @@ TEST_CASE("The largest cluster is planned like a small one") {
   CHECK(all.held_by(3) == 0);
 }
 
+TEST_CASE("No plan sends shards to a node that is being drained, unless it is named") {
+  placed_cluster all{"-----"};
+  all.finishes_moves = false;
+  const auto wanted_at_5 = [&] {
+    return std::ranges::count_if(all.map().configuration.wanted, [&](group_id group) {
+      return std::ranges::count(all.map().groups.at(group).members, peer_id{5}, &group_member::id) > 0;
+    });
+  };
+  REQUIRE(all.change(drain_of(5)) == "");
+  SUBCASE("another drain") {
+    CHECK(all.change(drain_of(4)) == "");
+    CHECK(all.change(drain_of(3)).starts_with("each shard needs 3 nodes"));
+    CHECK(wanted_at_5() == 0);
+  }
+  SUBCASE("a repair") {
+    all.node(2).is_connected = false;
+    all.pass(70);
+    CHECK(all.map().notes.absent == std::set{peer_id{2}});
+    CHECK(wanted_at_5() == 0);
+  }
+  SUBCASE("a rebalance") {
+    CHECK(all.change({}).starts_with("node 5 is giving up its shards"));
+    CHECK(all.change({.nodes = {peer_id{1}, peer_id{2}, peer_id{3}, peer_id{4}, peer_id{5}}}) == "");
+    CHECK(wanted_at_5() > 0);
+  }
+}
+
 TEST_CASE("A drain moves only its node's shards, also while another node is down") {
   placed_cluster all{"-----"};
   const auto of_fourth = all.held_by(4);

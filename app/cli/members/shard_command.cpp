@@ -244,9 +244,9 @@ exit_code drain_node(tool_client& client, const node_status& status, peer_id nod
   if (!shards.is_object())
     return exit_code::ok;
   std::set<std::uint64_t> ring;
+  std::set<std::uint64_t> replaced;
   for (const auto& group : shards.at("groups"))
-    if (group.at("joined") == true)
-      ring.merge(group.at("members").get<std::set<std::uint64_t>>());
+    (group.at("joined") == true ? ring : replaced).merge(group.at("members").get<std::set<std::uint64_t>>());
   shard_tool tool{client, "member", patience};
   if (!ring.contains(node.value()))
     return tool.await_moves(0);
@@ -258,6 +258,8 @@ exit_code drain_node(tool_client& client, const node_status& status, peer_id nod
   std::vector<std::uint64_t> down;
   for (const auto& each : whole.value("cluster", nlohmann::json::array())) {
     const auto id = each.at("id").get<std::uint64_t>();
+    if (replaced.contains(id) && !ring.contains(id) && shards.at("to_move") > 0)
+      continue; // Another removal drains it.
     if (id != node.value() && each.at("reachable") == true)
       command.push_back(std::to_string(id));
     else if (id != node.value() && ring.contains(id))
