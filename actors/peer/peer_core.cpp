@@ -10,7 +10,11 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
     : raft_{parts.self, parts.group, parts.members, parts.recovered, parts.options}, peer_{raft_, state_, now},
       session_{peer_, requests_, parts.session}, snapshots_{peer_, parts.recovered, parts.has_state_views,
                                                             parts.snapshots_shorten_replay},
-      is_state_hashed_{parts.is_state_hashed}, levels_{parts.self, parts.levels} {
+      is_state_hashed_{parts.is_state_hashed}, levels_{parts.self, parts.levels},
+      session_start_{session_.exists() ? parts.levels.own.promised : 1, parts.recovered,
+                     parts.options.times.election_timeout_max} {
+  if (session_start_.present() == session_start::phase::unknown)
+    requests_.delay_commands();
   peer_.machine = parts.machine;
   peer_.copies.is_state_on_disk = parts.is_state_on_disk;
   raft_.set_levels(levels_.state());
@@ -53,6 +57,8 @@ void peer_core::pass_on(raft_output& out) {
 
 // A timer cannot be cancelled. A sooner one gets a new epoch, and a later one is set when the present one fires.
 peer_output peer_core::finish_step() {
+  if (session_.exists() && session_start_.present() != session_start::phase::numbered)
+    start_session();
   session_.send();
   if (const auto entry = agenda_.advance())
     agenda_.note_proposed(!run_raft(raft_event::propose{*entry}).refused);
@@ -124,10 +130,22 @@ void peer_core::handle(raft_event::stop event) {
   tick_levels();
 }
 
+void peer_core::start_session() {
+  using phase = session_start::phase;
+  const bool was_unknown = session_start_.present() == phase::unknown;
+  session_start_.step(levels().in_force, state_.leader != nobody, peer_.now);
+  if (!was_unknown || session_start_.present() == phase::unknown)
+    return;
+  for (auto& each : requests_.end_delay(session_start_.present() == phase::numbered)) {
+    const auto deadline = each.who.deadline;
+    session_.submit(std::move(each), deadline);
+  }
+}
+
 // With a session, reads wait for the next leader as commands do.
 void peer_core::handle(client_batch&& batch) {
-  const bool has_session = session_.exists() && levels().in_force >= 2;
-  if (has_session)
+  const bool has_session = session_start_.present() == session_start::phase::numbered;
+  if (session_start_.present() != session_start::phase::unnumbered)
     requests_.handle(keep_operations{});
   if (requests_.awaits_first_leader() && !is_stopped())
     peer_.emit(client_reply{batch.who}); // Otherwise the next batch would begin its wait when this one's ends.

@@ -8,6 +8,7 @@
 #include "actors/peer/evaluations.hpp"
 #include "actors/peer/latency_meter.hpp"
 #include "actors/peer/snapshot_schedule.hpp"
+#include "actors/requests/session_start.hpp"
 #include "messages/founding.hpp"
 #include "messages/program.hpp"
 
@@ -140,6 +141,7 @@ private:
   }
   void run_levels(const auto& event) { pass_on(levels_.step(event, level_context(), peer_.now)); }
   void tick_levels();
+  void start_session();
   [[nodiscard]] level_agreement::context level_context() const;
   void pass_on(const level_agreement::output& out);
   void pass_on(raft_output& out);
@@ -181,6 +183,7 @@ private:
   std::uint64_t evaluation_count_ = 0; ///< and how many there were.
 
   level_agreement levels_;
+  session_start session_start_;
   clock_warnings clock_warnings_;
   latency_meter latencies_;
 

@@ -80,7 +80,7 @@ void client_requests::handle(client_batch batch) {
     if (const auto at = peer_.core.confirmed_at(peer_.now); at && peer_.now - *at <= batch.reads.max_age)
       return peer_.emit(answer_queries{peer_.state.commit, batch.who, batch.block, peer_.log_time()});
   }
-  kept_.empty() && !awaits_earlier() ? offer(std::move(batch)) : keep(std::move(batch));
+  kept_.empty() && !awaits_earlier() && !is_delayed(batch) ? offer(std::move(batch)) : keep(std::move(batch));
 }
 
 void client_requests::handle_forwarded(client_batch batch) {
@@ -214,12 +214,24 @@ void client_requests::keep(client_batch batch) {
 
 void client_requests::offer_kept() {
   while (!kept_.empty() && peer_.state.leader != nobody && !peer_.core.is_handing_over() && peer_.now >= retries_at_
-         && !awaits_earlier() && !waits_for_time(kept_.front())) {
+         && !awaits_earlier() && !is_delayed(kept_.front()) && !waits_for_time(kept_.front())) {
     auto batch = std::move(kept_.front());
     kept_.pop_front();
     kept_bytes_ -= batch.bytes();
     offer(std::move(batch));
   }
+}
+
+std::vector<client_batch> client_requests::end_delay(bool to_session) {
+  std::vector<client_batch> commands;
+  for (auto& each : std::exchange(kept_, {}))
+    if (to_session && is_delayed(each))
+      kept_bytes_ -= commands.emplace_back(std::move(each)).bytes();
+    else
+      kept_.push_back(std::move(each));
+  delays_commands_ = false;
+  offer_kept();
+  return commands;
 }
 
 bool client_requests::holds_commands() const {

@@ -35,6 +35,10 @@ public:
   void postpone(duration by);
   /// This leader inserts an entry at that index, before those that it holds back.
   void note_insertion(log_index at) { line_.note_insertion(at); }
+  /// Commands wait also while there is a leader, until `end_delay`.
+  void delay_commands() { delays_commands_ = true; }
+  /// Offers the commands that have waited. With `to_session` it returns them instead, with their deadlines.
+  [[nodiscard]] std::vector<client_batch> end_delay(bool to_session);
   /// The peer stops, and nobody will tell any more what became of anything.
   void close();
 
@@ -72,6 +76,9 @@ private:
   void keep(client_batch batch);
   void offer_kept();
   [[nodiscard]] bool waits_for_time(const client_batch& batch);
+  [[nodiscard]] bool is_delayed(const client_batch& batch) const {
+    return delays_commands_ && batch.what == operation::command;
+  }
   void look_later();
 
   void forward_to_leader(client_batch batch);
@@ -92,6 +99,7 @@ private:
   unapplied unapplied_;
   log_index applied_;
 
+  bool delays_commands_ = false;
   bool keeps_ = false;
   bool keeps_for_first_leader_ = false;
   bool keeps_for_later_leaders_ = false;

@@ -28,10 +28,10 @@ answer_list without_first_answers(const answer_list& answers, std::size_t count)
 node_session::node_session(peer_context& peer, client_requests& requests, const session_id& id)
     : peer_{peer}, requests_{requests}, id_{id}, forward_base_{requests.start_of(number_range::node_session)} {}
 
-void node_session::submit(client_batch batch) {
+void node_session::submit(client_batch batch, instant deadline) {
   const auto refuse = [&](refusal why) { peer_.emit(client_reply{std::move(batch.who), why}); };
   batch.who.count = batch.block.count;
-  batch.who.deadline = requests_.deadline_of_new_batch();
+  batch.who.deadline = std::min(deadline, requests_.deadline_of_new_batch());
   if (peer_.core.is_stopped())
     return refuse(refusal::stopped);
   if (batch.bytes() > options_.limits.proposal_bytes)

@@ -18,7 +18,8 @@ public:
 
   [[nodiscard]] bool exists() const { return id_.boot != 0; }
 
-  void submit(client_batch batch);
+  /// A batch that has waited elsewhere keeps its `deadline`.
+  void submit(client_batch batch, instant deadline = instant::max());
   /// Returns whether the reply is for this session. It may then have moved the answers out.
   [[nodiscard]] bool handle(forward_reply& reply);
   void handle(session_answers part);
