@@ -73,6 +73,14 @@ bool sets_while_level_lags(const connection_call& c) {
       && (has_word(c.arguments, kv::cluster_settings::policy_name) || (node.shards && turns_events_on(c.arguments)));
 }
 
+/// These commands act by the level, which lags after a restart. If it does not come, they run at the present one.
+bool awaits_promised_level(const connection_call& c) {
+  const auto& node = c.connection.node;
+  if (std::max<feature_level>(node.level, 1) >= node.promised || c.connection.prepared.level_refused)
+    return false;
+  return c.row.name == "acl|setuser" || c.row.name == "troupe|shard" || (c.row.name == "troupe|backup" && c.is(2, "done"));
+}
+
 dispatch_result run(connection_call& c) {
   if (c.connection.node.shards || c.connection.client.who.origin.is_cluster_client)
     if (auto routed = route(c))
@@ -85,6 +93,8 @@ dispatch_result run(connection_call& c) {
     return require_level(c, kv::eviction_level);
   if (c.connection.multi.is_open() && !c.row.has(not_queued))
     return queue_command(c);
+  if (c.row.has(audited) && awaits_promised_level(c))
+    return require_level(c, c.connection.node.promised);
   if (const auto level = c.connection.node.level; level < highest_feature_level && level < c.row.level_for(c.arguments))
     return require_level_or_answer(c);
   if (c.row.runs_in_store()) {

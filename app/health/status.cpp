@@ -119,7 +119,8 @@ void explain_full_memory(cluster_problem& full, const diagnosis& found, const no
     full.text += "; " + cause->text;
     if (!status.shards || !cause->is_obvious || voters.at(cause->node).is_limit_too_low())
       full.remedy = cause->remedy;
-    if (const auto& policy = voters.at(cause->node).policy; status.peer.level < 3 && !policy.empty() && policy != "noeviction")
+    if (const auto& policy = voters.at(cause->node).policy;
+        std::max(status.peer.level, status.peer.promised_level) < 3 && !policy.empty() && policy != "noeviction")
       full.remedy = "eviction needs feature level 3; upgrade every member, and run troupe upgrade finish";
     if (!cause->is_obvious && cause->node != status.peer.id)
       return;

@@ -2,6 +2,7 @@
 
 #include "app/cli/backup/given_up.hpp"
 #include "app/cli/progress_line.hpp"
+#include "app/cli/promised_level.hpp"
 #include "app/commands/call.hpp"
 #include "app/protocol/integer.hpp"
 #include "messages/memory_account.hpp"
@@ -18,6 +19,8 @@ dry_run::dry_run(patient_client& client, endpoint_list at) : client_{client}, at
   if (const auto most = limit.elements.size() == 2 ? strict_integer(limit.elements[1].text) : std::nullopt)
     target_.argument_bytes = static_cast<std::size_t>(*most);
   info_ = client_.ask({"INFO"}).text;
+  await_promised_level([this] { return level_lags(info_field("raft_feature_level"), info_field("raft_promised_level")); },
+                       [this] { info_ = client_.ask({"INFO"}).text; });
   if (info_field("cluster_enabled") == 1)
     throw given_up{exit_code::failed,
                    to_string(at_) + ": this port serves clients of Redis Cluster; give a node's --client"};

@@ -5,6 +5,7 @@
 #include "app/cli/backup/backup_file.hpp"
 #include "app/cli/members/next_steps.hpp"
 #include "app/cli/members/shard_command.hpp"
+#include "app/cli/promised_level.hpp"
 #include "app/cli/tool_client.hpp"
 
 #include <nlohmann/json.hpp>
@@ -161,9 +162,16 @@ exit_code run_member(const member_settings& settings) {
     return end_with(exit_code::failed, "not done: " + file->trouble());
   tool_client client{settings.at, settings.access, settings.timeout};
   // If what listens there does not even answer this, the change is certainly not made.
-  const auto status = client.choose([&](const node_status& each) {
+  const auto stays = [&](const node_status& each) {
     return (settings.action != "replace" && settings.action != "remove") || each.id.value() != settings.id;
-  });
+  };
+  auto status = client.choose(stays);
+  const auto lags = [&] { // The level decides how a sharded node is drained.
+    const auto* node = std::get_if<node_status>(&status);
+    return node != nullptr && level_lags(node->level.value_or(0), node->promised_level) && !shard_table_text(*node).empty();
+  };
+  if (settings.action == "remove")
+    await_promised_level(lags, [&] { status = client.choose(stays); });
   if (const auto* none = std::get_if<no_status>(&status); none != nullptr && !none->is_forbidden())
     return end_with(none->reached ? exit_code::failed : exit_code::unreachable,
                     "not done: " + to_string(client.address()) + ": " + server_error(none->why)

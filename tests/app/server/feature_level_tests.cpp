@@ -60,6 +60,19 @@ TEST_CASE("a client's command never raises the level to 3, but waits for it behi
   CHECK(node.hears(id) == "+RAN\r\n");
 }
 
+TEST_CASE("commands that act by the level wait for the promised one, but run without it too") {
+  for (const auto* line : {"ACL SETUSER ann on\r\n", "TROUPE BACKUP DONE\r\n"}) {
+    auto house = fake_gateway{};
+    house.core.node().promised = 4;
+    const auto client = house.client_comes();
+    CHECK(house.asks(client, line).empty());
+    REQUIRE(house.wanted_levels == std::vector<feature_level>{4});
+    house.core.node().level = 3;
+    house.step(event::level_decided{client, {false, peer_id{3}, "node 3 is not connected"}});
+    CHECK(house.asks(client, "PING\r\n") == "+OK\r\n+PONG\r\n");
+  }
+}
+
 TEST_CASE("a command that is refused anyway raises no feature level") {
   auto house = fake_gateway{};
   const auto client = house.client_comes();
