@@ -89,14 +89,16 @@ cluster_connection::result cluster_connection::call(const command_list& commands
   constexpr duration longest = std::chrono::hours{24 * 365}; // `duration::max()` must not overflow.
   retries tries{policy, addresses_.size(), try_timeout_, instant::clock::now() + std::min(timeout, longest)};
   result best;
-  for (;;) {
+  for (std::size_t strangers = 0;;) {
     auto tried = try_once(commands, tries.begin_try(instant::clock::now()));
     const auto pause = tries.end_try(tried.outcome, instant::clock::now());
+    const auto is_foreign = [](const resp_reply& each) { return each.is_lost() && each.text == resp_client::other_protocol; };
+    strangers = std::ranges::any_of(tried.replies, is_foreign) ? strangers + 1 : 0;
     if (tried.outcome != try_outcome::replied)
       move_to(position_ + 1);
     if (tried.outcome >= best.outcome || tried.from == best.from || (tries.may_have_run() && !policy.repeats))
       best = std::move(tried);
-    if (!pause)
+    if (!pause || (strangers == addresses_.size() && !policy.waits_for_nodes))
       break;
     std::this_thread::sleep_for(*pause);
   }

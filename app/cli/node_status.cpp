@@ -72,6 +72,7 @@ std::optional<node_status> read_status(const std::string& json) try {
   for (const auto& each : read.value("cluster", nlohmann::json::array()))
     if (level_supported_by(each) < status.supported_level)
       status.not_upgraded = peer_id{each.at("id").get<std::uint64_t>()};
+  status.is_embedded = read.value("embedded", false);
   status.program = program_in_words(read);
   status.time_ahead_ms = read.value("time_ahead_ms", std::int64_t{0});
   for (const auto& each : read.value("clocks_off", nlohmann::json::array()))
@@ -84,7 +85,8 @@ std::optional<node_status> read_status(const std::string& json) try {
 
 std::string status_table_text(const node_status& status) {
   const auto how_to_raise = status.not_upgraded == nobody
-      ? ": see troupe upgrade finish --help"
+      ? (status.is_embedded ? ": it rises once all hosts run with that config.max_feature_level"
+                            : ": see troupe upgrade finish --help")
       : ": node " + std::to_string(status.not_upgraded.value()) + " is not upgraded, or sends no reports";
   std::ostringstream out;
   out << "node      " << status.id.value() << '\n'

@@ -42,6 +42,7 @@ struct node_status {
   std::optional<feature_level> level;     ///< In force. Releases before 0.3 do not report it.
   feature_level promised_level = 1;
   feature_level supported_level = 1;
+  bool is_embedded = false; ///< The node runs in a program that uses the library.
   std::string program = {}; ///< The version of an embedding program, in words. Empty if it knows only one.
   peer_id not_upgraded; ///< A member that is not known to support that level; `nobody` if all do.
   std::int64_t time_ahead_ms = 0;

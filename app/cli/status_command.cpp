@@ -59,6 +59,7 @@ exit_code run_status(const status_settings& settings) {
   if (const auto code = settings.waits ? wait_for_members(settings) : exit_code::ok; code != exit_code::ok)
     return code;
   tool_client client{settings.at, settings.access, settings.timeout};
+  client.allow_http();
   return settings.watches ? watch_status(client, settings.output) : print_status(client, settings.output);
 }
 

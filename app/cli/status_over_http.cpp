@@ -44,15 +44,19 @@ std::optional<resp_reply> call_over_http(const endpoint& at, const server_access
   if (!response)
     return std::nullopt;
   const auto line = response->body.substr(0, response->body.find('\n'));
-  if (const auto code = response->status; code == 401 || code == 403 || code == 503)
-    return resp_reply{kind::error, (code == 401 ? "NOAUTH " : code == 403 ? "DENIED " : "LOADING ") + line};
   const auto status = read_status(line);
-  if (!status)
+  const auto code = response->status;
+  if (!status && code != 401 && code != 403 && code != 503)
     return std::nullopt;
+  if (command.empty() || (command.back() != "STATUS" && command.back() != "WAIT"))
+    return resp_reply{kind::error,
+                      status && status->is_embedded
+                          ? "ERR this node is embedded in a program, and serves only troupe status; that program changes its members, shards and leader"
+                          : "ERR this is the node's HTTP port, which serves only troupe status"};
+  if (!status)
+    return resp_reply{kind::error, (code == 401 ? "NOAUTH " : code == 403 ? "DENIED " : "LOADING ") + line};
   if (command.back() == "STATUS")
     return resp_reply{kind::bulk, line};
-  if (command.back() != "WAIT")
-    return resp_reply{kind::error, "ERR this is the node's HTTP port, which serves only troupe status"};
   return status->leader != nobody ? resp_reply{kind::status, "OK"}
                                   : resp_reply{kind::error, "ERR not done: no leader is known"};
 }

@@ -9,7 +9,7 @@
 
 namespace troupe {
 
-/// Returns what a client port would reply to TROUPE STATUS or TROUPE WAIT, and an error for any other command.
+/// Returns what a client port would reply to TROUPE STATUS or TROUPE WAIT, and an error for any other command, or none.
 /// Returns nothing if no HTTP server responds.
 [[nodiscard]] std::optional<resp_reply> call_over_http(const endpoint& at, const server_access& access,
                                                        const std::vector<std::string>& command, instant deadline);

@@ -25,6 +25,9 @@ class tool_client {
 public:
   tool_client(const endpoint_list& at, const server_access& access, duration timeout);
 
+  /// For a tool that only reads the status. Otherwise an HTTP port gives an error at once.
+  void allow_http() { allows_http_ = true; }
+
   /// Asks the nodes in turn for their status, and stays with the first that knows a leader and `is_preferred`.
   /// Failing that, it takes the one with the most useful reply. Returns that node's status.
   [[nodiscard]] std::variant<node_status, no_status>
@@ -47,6 +50,7 @@ private:
   cluster_connection nodes_;
   duration timeout_;
   server_access access_;
+  bool allows_http_ = false;
 };
 
 } // namespace troupe

@@ -2,6 +2,7 @@
 #include "actors/loop/loop_actor.hpp"
 #include "actors/running_node.hpp"
 #include "actors/tls/secrets.hpp"
+#include "app/health/embedded_status.hpp"
 #include "app/health/health_actor.hpp"
 #include "app/health/metric.hpp"
 #include "app/http/service.hpp"
@@ -79,8 +80,12 @@ private:
         && peer.commit <= peer.applied + resp::most_unapplied;
     const auto metrics = [this] { return prometheus_text(resp::node_metrics(), status_); };
     const auto refusal = [this](const resp::report_request& request) { return options_.refusal_of(request); };
-    order.reply(resp::make_reports({&status_, is_sharded_, false, can_read, peer.applied.value(), metrics, refusal},
-                                   order.requests));
+    auto reports = resp::make_reports({&status_, is_sharded_, false, can_read, peer.applied.value(), metrics, refusal},
+                                      order.requests);
+    for (std::size_t i = 0; i < reports.size(); ++i)
+      if (order.requests[i].subject == resp::report_subject::status && reports[i].outcome == report::ok)
+        reports[i].text = resp::embedded_status(reports[i].text);
+    order.reply(std::move(reports));
   }
 
   node_actor node_;

@@ -107,6 +107,17 @@ class Locks(Case):
         self.assertEqual([self.get(0, path, Host="other.example")[0] for path in ("/status", "/livez")], [403, 200])
         self.servers[2].kill()
         wait_for(lambda: "unreachable" in [each["code"] for each in self.status(0).get("problems", [])], "a diagnosis")
+        self.assertIn("if its disk is lost, call change_members to replace it", self.get(0, "/status")[1])
+
+    def test_tools_advise_only_what_works_at_an_embedded_node(self):
+        self.start(0, "lock_server")
+        wait_for(lambda: self.status(0).get("problems"), "the status")
+        self.assertEqual([each["remedy"] for each in self.status(0)["problems"] if each["code"] == "not_founded"],
+                         ["start all nodes, with the same config.peers, config.cluster and number of shards"])
+        for words in (["member", "list"], ["member", "remove", 2], ["transfer"], ["upgrade", "finish"],
+                      ["shard", "rebalance"], ["backup", self.folder / "copy.rdb"]):
+            tool = self.troupe(*words, "--at", f"127.0.0.1:{self.pages[0]}", "--timeout", "600s")
+            tool.require_end(1, "this node is embedded in a program")
 
 
 if __name__ == "__main__":

@@ -2,6 +2,8 @@
 /// The connection of `backup` and `restore`. It goes on when the cluster has no leader for a moment, or a node dies.
 #pragma once
 
+#include "app/cli/backup/given_up.hpp"
+#include "app/cli/status_over_http.hpp"
 #include "app/cli/tool_client.hpp"
 
 #include <string>
@@ -19,18 +21,18 @@ namespace troupe::backup {
 class patient_client {
 public:
   patient_client(const endpoint_list& at, const server_access& access, duration patience)
-      : nodes_{connection_to(at, access, patience)}, patience_{patience} {}
+      : nodes_{connection_to(at, access, patience)}, patience_{patience}, access_{access} {}
 
   [[nodiscard]] resp_reply ask(const std::vector<std::string>& words) { return ask_all({words}).front(); }
   /// One answer for each command. Sends all of them again if one of them was not answered. The last answers are given
   /// if patience is over.
   [[nodiscard]] std::vector<resp_reply> ask_all(const cluster_connection::command_list& commands) {
-    return nodes_.call(commands, policy(true), patience_).replies;
+    return call(commands, true);
   }
 
   /// For what may not be carried out twice: asks again only if it certainly was not.
   [[nodiscard]] resp_reply ask_once(const std::vector<std::string>& words) {
-    return nodes_.call({words}, policy(false), patience_).replies.front();
+    return call({words}, false).front();
   }
 
   /// Queues the commands behind MULTI and discards them, so that none runs. Returns the node's reply to each, or no
@@ -53,6 +55,16 @@ public:
   void use(unsigned database) { nodes_.select(database); }
 
 private:
+  /// Throws `given_up` at a node's HTTP port.
+  [[nodiscard]] std::vector<resp_reply> call(const cluster_connection::command_list& commands, bool repeats) {
+    auto result = nodes_.call(commands, policy(repeats), patience_);
+    auto& answers = result.replies;
+    if (!answers.empty() && answers.front().is_lost() && answers.front().text == resp_client::other_protocol)
+      if (const auto refusal = call_over_http(result.from, access_, {}, instant::clock::now() + patience_))
+        throw given_up{exit_code::failed, to_string(result.from) + ": " + refusal->text};
+    return std::move(answers);
+  }
+
   /// A frozen node is not left behind with a command: it could delete a restored key when it wakes.
   [[nodiscard]] retry_policy policy(bool repeats) const {
     return {.repeats = repeats, .waits_for_nodes = nodes_.has_connected(), .leaves_slow_nodes = false};
@@ -60,6 +72,7 @@ private:
 
   cluster_connection nodes_;
   duration patience_;
+  server_access access_;
 };
 
 } // namespace troupe::backup

@@ -40,6 +40,7 @@ exit_code wait_for_members(const status_settings& settings) {
   const auto until = began + settings.timeout;
   const auto left = [until] { return until - now(); };
   tool_client client{settings.at, settings.access, settings.timeout};
+  client.allow_http();
   applied_watch watch;
   std::string told;
   instant quiet_until = began + 2s; // The usual wait for reports needs no line, and neither does each new number.

@@ -278,6 +278,8 @@ exit_code drain_node(tool_client& client, const node_status& status, peer_id nod
 
 exit_code run_shard(const shard_settings& settings) try {
   tool_client client{settings.at, settings.access, settings.timeout};
+  if (settings.action == "status")
+    client.allow_http();
   shard_tool tool{client, "shard", settings.timeout};
   const auto status = client.choose();
   if (const auto* none = std::get_if<no_status>(&status))
