@@ -617,9 +617,9 @@ class DueFields(Case):
         return node("HPEXPIRETIME", "copy", "FIELDS", 2, "f", "g")
 
     def test_only_a_marked_copy_at_level_4_takes_them(self):
-        self.assertEqual(self.copy(4, "REPLACE", "REPLACE"), [1000, -1])
-        for words in (3, "REPLACE", "REPLACE"), (4, "REPLACE"):
-            self.assertRaisesRegex(redis.ResponseError, "IMPORTFAILED COPY h.*due", self.copy, *words)
+        self.assertEqual(self.copy(4, "WITHDUEFIELDS"), [1000, -1])
+        self.assertRaisesRegex(redis.ResponseError, "IMPORTFAILED COPY h.*due", self.copy, 4, "REPLACE", "REPLACE")
+        self.assertRaisesRegex(redis.ResponseError, "IMPORTFAILED COPY h.*syntax", self.copy, 3, "WITHDUEFIELDS")
 
 
 class ExpiringFields(Case):

@@ -26,6 +26,7 @@ dry_run::dry_run(patient_client& client, endpoint_list at) : client_{client}, at
                    to_string(at_) + ": this port serves clients of Redis Cluster; give a node's --client"};
   target_.has_merge = info_field("raft_feature_level") >= 2;
   target_.has_level_3 = info_field("raft_feature_level") >= 3;
+  target_.has_level_4 = info_field("raft_feature_level") >= 4;
   has_only_strings_ = info_.find("\nraft_feature_level:0\r") != info_.npos;
 }
 

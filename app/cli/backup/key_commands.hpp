@@ -35,6 +35,7 @@ public:
     std::size_t argument_bytes = std::size_t{32} << 20; ///< Its `--max-argument-size`.
     bool has_merge = false;   ///< The cluster has feature level 2 already, so no large stream needs to go whole.
     bool has_level_3 = false; ///< Its fields can expire, it executes staged commands, and its strings pass 16 MiB.
+    bool has_level_4 = false; ///< Its COPY takes fields that are due.
 
     /// Returns how many bytes the node surely takes in one command.
     [[nodiscard]] std::size_t command_bytes() const;

@@ -52,10 +52,10 @@ void drop_comparison(source_command& command) {
 }
 
 /// A source sends a COPY only if it has copied, so REPLACE changes nothing. Only Redis copies fields that are due.
-void mark_copy(source_command& command, const source_master& from) {
-  const auto is_replace = [](const std::string& each) { return is_word(each, "replace"); };
-  command.erase(std::remove_if(command.begin() + 3, command.end(), is_replace), command.end());
-  command.insert(command.end(), from.is_valkey ? 1 : commands::replaces_of_whole_copy, "REPLACE");
+void mark_copy(source_command& command, const import_limits& limits, const source_master& from) {
+  command.emplace_back("REPLACE");
+  if (limits.has_level_4 && !from.is_valkey)
+    command.emplace_back(commands::with_due_fields);
 }
 
 /// Makes a FUNCTION command harmless to repeat.
@@ -114,7 +114,7 @@ void adapt_to_troupe(source_command& command, const import_limits& limits, const
   if (name == "xadd" || name == "xtrim") {
     drop_stream_options(command);
   } else if (name == "copy" && command.size() > 2) {
-    mark_copy(command, from);
+    mark_copy(command, limits, from);
   } else if (name == "restore-asking") { // A slot's migration. The slot may have left without deletions before.
     command[0] = "RESTORE";
     command.emplace_back("REPLACE");

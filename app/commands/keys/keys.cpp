@@ -169,11 +169,15 @@ unsigned database_at(const call& c, std::size_t i, std::string_view error = not_
 }
 
 void copy(call& c) {
-  std::size_t replaces = 0;
+  const bool is_importing = c.all.shared().notes.is_importing();
+  bool replaces = false;
+  bool is_whole = false;
   auto target = c.number;
   for (std::size_t i = 3; i < c.size(); ++i) {
     if (c.is(i, "replace"))
-      ++replaces;
+      replaces = true;
+    else if (c.is(i, with_due_fields) && is_importing && c.all.context().level >= 4)
+      is_whole = true;
     else if (c.is(i, "db") && i + 1 < c.size())
       target = database_at(c, ++i);
     else
@@ -183,11 +187,10 @@ void copy(call& c) {
     call::refuse("ERR source and destination objects are the same");
   auto& to = c.all.at(target);
   const auto* found = c.db.find(c[1]);
-  if (found == nullptr || (replaces == 0 && to.find(c[2]) != nullptr))
+  if (found == nullptr || (!replaces && to.find(c[2]) != nullptr))
     return c.reply.integer(0);
   // Valkey leaves due fields out, by its own clock, and does not replicate that.
-  const bool is_whole = replaces == replaces_of_whole_copy && c.all.context().level >= 4;
-  if (c.all.shared().notes.is_importing() && !is_whole && found->what() == kv::kind::hash
+  if (is_importing && !is_whole && found->what() == kv::kind::hash
       && found->as<kv::hash_value>().count_due(c.now() + 1) > 0)
     call::refuse("ERR the hash has fields that are due, and the source may have left them out of its copy");
   c.require_memory(found->live_bytes(), to.find(c[2]));
