@@ -92,7 +92,9 @@ cluster_connection::result cluster_connection::call(const command_list& commands
   for (std::size_t strangers = 0;;) {
     auto tried = try_once(commands, tries.begin_try(instant::clock::now()));
     const auto pause = tries.end_try(tried.outcome, instant::clock::now());
-    const auto is_foreign = [](const resp_reply& each) { return each.is_lost() && each.text == resp_client::other_protocol; };
+    const auto is_foreign = [](const resp_reply& each) {
+      return each.is_lost() && each.text == resp_client::other_protocol;
+    };
     strangers = std::ranges::any_of(tried.replies, is_foreign) ? strangers + 1 : 0;
     if (tried.outcome != try_outcome::replied)
       move_to(position_ + 1);

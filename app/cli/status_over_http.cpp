@@ -51,7 +51,8 @@ std::optional<resp_reply> call_over_http(const endpoint& at, const server_access
   if (command.empty() || (command.back() != "STATUS" && command.back() != "WAIT"))
     return resp_reply{kind::error,
                       status && status->is_embedded
-                          ? "ERR this node is embedded in a program, and serves only troupe status; that program changes its members, shards and leader"
+                          ? "ERR this node is embedded in a program, and serves only troupe status; that program "
+                            "changes its members, shards and leader"
                           : "ERR this is the node's HTTP port, which serves only troupe status"};
   if (!status)
     return resp_reply{kind::error, (code == 401 ? "NOAUTH " : code == 403 ? "DENIED " : "LOADING ") + line};

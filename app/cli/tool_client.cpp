@@ -49,7 +49,8 @@ tool_client::tool_client(const endpoint_list& at, const server_access& access, d
 cluster_connection::result tool_client::try_once(const std::vector<std::string>& command, retries::deadlines until) {
   auto tried = nodes_.try_once({command}, until);
   if (auto& reply = tried.replies.front(); reply.is_lost() && reply.text == resp_client::other_protocol)
-    if (auto fetched = call_over_http(tried.from, access_, allows_http_ ? command : std::vector<std::string>{}, until.reply))
+    if (auto fetched =
+            call_over_http(tried.from, access_, allows_http_ ? command : std::vector<std::string>{}, until.reply))
       tried.outcome = outcome_of(reply = *std::move(fetched));
   return tried;
 }

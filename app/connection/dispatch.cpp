@@ -78,7 +78,8 @@ bool awaits_promised_level(const connection_call& c) {
   const auto& node = c.connection.node;
   if (std::max<feature_level>(node.level, 1) >= node.promised || c.connection.prepared.level_refused)
     return false;
-  return c.row.name == "acl|setuser" || c.row.name == "troupe|shard" || (c.row.name == "troupe|backup" && c.is(2, "done"));
+  return c.row.name == "acl|setuser" || c.row.name == "troupe|shard"
+      || (c.row.name == "troupe|backup" && c.is(2, "done"));
 }
 
 dispatch_result run(connection_call& c) {

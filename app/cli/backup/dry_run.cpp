@@ -19,8 +19,9 @@ dry_run::dry_run(patient_client& client, endpoint_list at) : client_{client}, at
   if (const auto most = limit.elements.size() == 2 ? strict_integer(limit.elements[1].text) : std::nullopt)
     target_.argument_bytes = static_cast<std::size_t>(*most);
   info_ = client_.ask({"INFO"}).text;
-  await_promised_level([this] { return level_lags(info_field("raft_feature_level"), info_field("raft_promised_level")); },
-                       [this] { info_ = client_.ask({"INFO"}).text; });
+  await_promised_level(
+      [this] { return level_lags(info_field("raft_feature_level"), info_field("raft_promised_level")); },
+      [this] { info_ = client_.ask({"INFO"}).text; });
   if (info_field("cluster_enabled") == 1)
     throw given_up{exit_code::failed,
                    to_string(at_) + ": this port serves clients of Redis Cluster; give a node's --client"};

@@ -31,9 +31,7 @@ public:
   }
 
   /// For what may not be carried out twice: asks again only if it certainly was not.
-  [[nodiscard]] resp_reply ask_once(const std::vector<std::string>& words) {
-    return call({words}, false).front();
-  }
+  [[nodiscard]] resp_reply ask_once(const std::vector<std::string>& words) { return call({words}, false).front(); }
 
   /// Queues the commands behind MULTI and discards them, so that none runs. Returns the node's reply to each, or no
   /// replies if it refuses MULTI.

@@ -168,7 +168,8 @@ exit_code run_member(const member_settings& settings) {
   auto status = client.choose(stays);
   const auto lags = [&] { // The level decides how a sharded node is drained.
     const auto* node = std::get_if<node_status>(&status);
-    return node != nullptr && level_lags(node->level.value_or(0), node->promised_level) && !shard_table_text(*node).empty();
+    return node != nullptr && level_lags(node->level.value_or(0), node->promised_level)
+        && !shard_table_text(*node).empty();
   };
   if (settings.action == "remove")
     await_promised_level(lags, [&] { status = client.choose(stays); });

@@ -17,7 +17,8 @@ inline constexpr std::string_view staged_mark = "STAGED";
 inline constexpr std::size_t most_staged_bytes = std::size_t{128} << 20;
 inline constexpr std::size_t most_staged_words = 8'000'000;
 
-/// With this option, COPY also copies the fields of a hash that are due. Only an import has it, from feature level 4 on.
+/// With this option, COPY also copies the fields of a hash that are due. Only an import has it, from feature level 4
+/// on.
 inline constexpr std::string_view with_due_fields = "withduefields";
 
 } // namespace troupe::commands
