@@ -2,7 +2,6 @@
 /// The connection of `backup` and `restore`. It goes on when the cluster has no leader for a moment, or a node dies.
 #pragma once
 
-#include "app/cli/backup/given_up.hpp"
 #include "app/cli/status_over_http.hpp"
 #include "app/cli/tool_client.hpp"
 
@@ -53,13 +52,13 @@ public:
   void use(unsigned database) { nodes_.select(database); }
 
 private:
-  /// Throws `given_up` at a node's HTTP port.
+  /// At a node's HTTP port, every answer is an error that says so.
   [[nodiscard]] std::vector<resp_reply> call(const cluster_connection::command_list& commands, bool repeats) {
     auto result = nodes_.call(commands, policy(repeats), patience_);
     auto& answers = result.replies;
     if (!answers.empty() && answers.front().is_lost() && answers.front().text == resp_client::other_protocol)
       if (const auto refusal = call_over_http(result.from, access_, {}, instant::clock::now() + patience_))
-        throw given_up{exit_code::failed, to_string(result.from) + ": " + refusal->text};
+        answers.assign(answers.size(), *refusal);
     return std::move(answers);
   }
 
