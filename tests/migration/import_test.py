@@ -477,6 +477,20 @@ class SourceFailover(Case):
         old("FAILOVER", "ABORT")
         importer.wait_for_line("switching is safe", verdicts + 1)
 
+    def test_a_master_that_sentinel_has_replaced_is_not_safe(self):
+        (old, new), [node] = self.pair(), self.cluster(1)
+
+        def hello(host, port, epoch):
+            old("PUBLISH", "__sentinel__:hello", f"127.0.0.1,26379,{'a' * 40},{epoch},shop,{host},{port},{epoch}")
+        importer = follow(self, old, [node])
+        hello("localhost", old.port, 0)
+        importer.wait_for_line("switching is safe")
+        hello("127.0.0.1", new.port, 1)
+        hello("127.0.0.1", old.port, 0)
+        new("REPLICAOF", "NO", "ONE")
+        importer.wait_for_line(f"is not the master that Sentinel names; go on with --from {new.address}")
+        start_import(self, new, [node], "--finish").require_end(0)
+
     def test_an_import_that_began_at_a_replica_finishes_there(self):
         (master, replica), [node] = self.pair(), self.cluster(1)
         follow(self, replica, [node]).kill()

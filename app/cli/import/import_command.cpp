@@ -75,6 +75,7 @@ struct followed_source {
   std::size_t applied_bytes = 0; ///< Of the stream's front: an earlier run applied them while this one took over.
   bool is_streaming = false;
   instant stored_at{}; ///< When all its stores last got its position.
+  std::optional<endpoint> sentinel_master;
 };
 
 /// What the masters of the source report together.
@@ -396,6 +397,7 @@ private:
   /// Applies a master's next step, or reads on. Returns false if nothing has arrived within `wait`.
   bool advance(followed_source& from, stream_decoder& decoder, duration wait) {
     auto step = decoder.take();
+    from.sentinel_master = decoder.sentinel_master();
     from.link.receive(step || from.link.stream().size() > 0 ? duration{} : wait);
     if (!step && from.link.stream().size() > 0) {
       decoder.feed(from.take_stream());
@@ -429,6 +431,10 @@ private:
         return {{}, "does not reply"};
       if (its->is_failing_over)
         return {{}, "is in a failover"};
+      // Sentinel may know the source by another address. But a failover also takes its replicas away.
+      if (const auto& named = each.sentinel_master;
+          named && *named != each.link.master().address && !its->replica_of && !its->has_replicas)
+        return {{}, "is not the master that Sentinel names; go on with --from " + in_plain(to_string(*named), 300)};
       sum += its->offset;
       topologies.insert(its->topology);
     }

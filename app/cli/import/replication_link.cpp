@@ -40,6 +40,8 @@ std::optional<source_status> status_in_info(const std::string& info) {
                       field_of_info(info, "master_failover_state") == "waiting-for-sync"};
   if (const auto port = strict_integer(field_of_info(info, "master_port")))
     found.replica_of = {field_of_info(info, "master_host"), static_cast<std::uint16_t>(*port)};
+  for (auto i = 0; !found.has_replicas && !field_of_info(info, "slave" + std::to_string(i)).empty(); ++i)
+    found.has_replicas = field_of_info(info, "slave" + std::to_string(i)).find(",port=0,") == std::string::npos;
   return found;
 }
 

@@ -21,6 +21,7 @@ struct source_status {
   bool is_failing_over = false; ///< FAILOVER holds its clients' writes back.
   std::optional<endpoint> replica_of = {};
   std::string topology = {}; ///< See `source_cluster::topology`.
+  bool has_replicas = false; ///< Importers do not count.
 };
 
 /// Failures throw `backup::given_up`, or `must_begin_again` if the source cannot continue its stream.

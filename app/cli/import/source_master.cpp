@@ -58,6 +58,18 @@ bool source_master::has_slots_in(unsigned shard) const {
   return false;
 }
 
+void sentinel_choice::note(const std::string& hello) {
+  enum column : std::size_t { master_host = 5, master_port, master_epoch, count };
+  std::vector<std::string> words;
+  std::istringstream in{hello};
+  for (std::string word; words.size() <= count && std::getline(in, word, ',');)
+    words.push_back(word);
+  if (const auto its = words.size() == count ? strict_integer(words[master_epoch]).value_or(-1) : -1; its >= epoch) {
+    master = {words[master_host], static_cast<std::uint16_t>(strict_integer(words[master_port]).value_or(0))};
+    epoch = its;
+  }
+}
+
 source_cluster::source_cluster(const std::string& nodes, const endpoint& asked) {
   enum column : std::size_t { id, address, flags, master, first_slot = 8 };
   std::map<std::string, source_master> all;

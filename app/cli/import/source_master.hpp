@@ -6,6 +6,7 @@
 #include "app/protocol/slots.hpp"
 
 #include <bitset>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,6 +25,15 @@ struct source_master {
   /// Returns the first and the last slot of each range.
   [[nodiscard]] std::vector<std::string> range_words() const;
   [[nodiscard]] bool has_slots_in(unsigned shard) const;
+};
+
+/// The master that Sentinel names. Each sentinel publishes it every two seconds, so it is in the source's stream.
+struct sentinel_choice {
+  /// Takes a message of the channel `__sentinel__:hello`. The highest epoch counts.
+  void note(const std::string& hello);
+
+  std::optional<endpoint> master;
+  std::int64_t epoch = 0;
 };
 
 /// What a node's CLUSTER NODES shows.

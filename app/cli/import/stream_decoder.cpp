@@ -129,6 +129,8 @@ void stream_decoder::add(backup::words command) {
     add_flush_of_slot(command[2]);
   else if (limits_.is_sharded && (name == "del" || name == "unlink"))
     add_deletions(name, std::move(command));
+  else if (name == "publish" && command.size() == 3 && command[1] == "__sentinel__:hello")
+    sentinel_.note(command[2]);
   else if (!is_without_data(name))
     add_write(name, std::move(command));
 }

@@ -30,6 +30,8 @@ public:
   /// The source's offset and selected database behind the last step.
   [[nodiscard]] std::int64_t offset() const { return taken_.offset; }
   [[nodiscard]] unsigned database() const { return taken_.database; }
+  /// Returns the master that Sentinel has named in the stream, if any.
+  [[nodiscard]] const std::optional<endpoint>& sentinel_master() const { return sentinel_.master; }
 
 private:
   struct place {
@@ -70,6 +72,7 @@ private:
   import_step open_;                                 ///< The command or transaction that has not ended yet.
   std::deque<std::pair<import_step, place>> closed_; ///< Those that are in no step yet, each with the place behind it.
   bool is_in_transaction_ = false;
+  sentinel_choice sentinel_;
   std::string refusal_;
 };
 
