@@ -123,7 +123,8 @@ struct seasoned_hosts : nodes_of<> {
   }
 
   bool at_all(const auto& holds) {
-    return eventually([&] { return std::ranges::all_of(nodes, [&](const auto& each) { return holds(each->state()); }); });
+    return eventually(
+        [&] { return std::ranges::all_of(nodes, [&](const auto& each) { return holds(each->state()); }); });
   }
 
   std::string reported() {
@@ -226,7 +227,8 @@ TEST_CASE_FIXTURE(seasoned_hosts, "The library's manual: a field is appended hos
   replace_each<longer>();
 }
 
-TEST_CASE_FIXTURE(seasoned_hosts, "The library's manual: a version is held back, switches, and sheds its former struct") {
+TEST_CASE_FIXTURE(seasoned_hosts,
+                  "The library's manual: a version is held back, switches, and sheds its former struct") {
   const auto empty = [this] { return (*this)[1].submit(till_codec::encode(empty_till{})).get(); };
   snapshot_entries = 10;
   most_version = 1;
