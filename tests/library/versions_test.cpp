@@ -245,7 +245,7 @@ TEST_CASE("A changed state is reported without a snapshot too, but appended fiel
   const auto file = config.data_directory + "/layout";
   using first = replicated<state_with<int>>;
   using changed = replicated<state_with<float>>;
-  CHECK(first{one.system, config}.read("").get().refused == std::nullopt);
+  CHECK(node{one.system, config, std::make_shared<replicated_machine<state_with<int>>>()}.read("").get().is_answered());
   CHECK_THROWS_WITH((changed{one.system, config}), Contains("changed without a conversion: its field 1"));
   CHECK_NOTHROW(replicated<state_with<int, int>>{one.system, config});
   CHECK_THROWS_WITH((first{one.system, config}), Contains("its field 2"));

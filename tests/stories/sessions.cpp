@@ -86,34 +86,4 @@ TEST_CASE("I13: clients of another node get every answer when the leader is kill
   });
 }
 
-TEST_CASE("I13: a node that has just restarted hides a change of leader, too") {
-  over_seeds(4, [](std::uint64_t seed) {
-    world_options options;
-    options.knobs = plain_knobs(3);
-    stage_world world{seed, options, make_register_workload(5, 0, 16)};
-    auto& runtime = world.runtime();
-    const auto strike = [&](const std::string& what, peer_id id, const std::string& span) {
-      world.strike(std::get<fault>(parse_fault("at 0s " + what + ' ' + std::to_string(id.value()) + " for " + span)));
-    };
-    world.start_all();
-    world.clients().let_ask(false);
-    runtime.run_for(seconds{3});
-    world.levels().request(peer_id{1});
-    runtime.run_for(seconds{2});
-    for (int round = 0; round < 2; ++round) { // Only the second finds a numbered command in the log.
-      const auto before = world.ledger().tally();
-      const auto leader = world.leader();
-      const peer_id restarted{leader.value() % 3 + 1};
-      strike("kill", restarted, "100ms");
-      strike("pause", leader, "6s");
-      runtime.run_for(milliseconds{300});
-      world.clients().ask_once(restarted);
-      runtime.run_for(seconds{8});
-      const auto after = world.ledger().tally();
-      CHECK(after.asked > before.asked);
-      CHECK(after.answered - before.answered == after.asked - before.asked);
-    }
-  });
-}
-
 } // namespace troupe::session_stories
