@@ -3,7 +3,7 @@
 script/bench --instructions [--rows NAME,...] [--requests N] [--profiles DIR]
   --rows NAME,...  these alone:
                    lone       SET and GET of one client, at the leader of three nodes
-                   pipelined  SET and GET of 16 clients with -P 32, at one node and at redis-server
+                   pipelined  SET, GET and a lock script of 16 clients with -P 32, at one node and at redis-server
   --requests N     how many lone requests are counted; 400 times as many pipelined ones are; default 500
   --profiles DIR   keeps callgrind's profiles in this directory
   TROUPE_BUILD and BENCH_PORT in the environment: see script/bench --help
@@ -22,7 +22,7 @@ import time
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from measuring.loads import VALUE_BYTES, run_client
+from measuring.loads import VALUE_BYTES, LockScript, run_client
 from measuring.options import read_options
 from measuring.preparing import build, compile_tool, directory, run_step
 from measuring.servers import NO_SNAPSHOTS, Impossible, Redis, Troupe, ask, running
@@ -67,13 +67,14 @@ class Counting(NamedTuple):
         return ["valgrind", "--quiet", "--tool=callgrind", "--instr-atstart=no", "--collect-systime=yes",
                 "--compress-strings=no", f"--vgdb-prefix={self.place}/vgdb", f"--callgrind-out-file={self.place}/%p"]
 
-    def profile(self, name: str, server: Troupe | Redis, requests: int, *options: str) -> dict[str, Counts]:
-        """SET and GET at the server's first process, which runs under callgrind."""
+    def profile(self, name: str, server: Troupe | Redis, requests: dict[str, int], *options: str) -> dict[str, Counts]:
+        """So many of "set", "get" and "lock" at the server's first process, which runs under callgrind."""
         port, pid = server.port(), server.all[0].pid
 
         def send(command: str) -> None:
-            run_client(["redis-benchmark", "-p", str(port), "-t", command, "-d", str(VALUE_BYTES), "-n", str(requests),
-                        "-r", str(max(requests // 10, 1)), "--csv", *options])
+            words = LockScript.load(port) if command == "lock" else ["-t", command]
+            run_client(["redis-benchmark", "-p", str(port), "-d", str(VALUE_BYTES), "-n", str(requests[command]),
+                        "-r", str(max(requests[command] // 10, 1)), "--csv", *options, *words])
 
         def tell(*words: str) -> None:
             run_step(["vgdb", f"--vgdb-prefix={self.place}/vgdb", f"--pid={pid}", *words], self.place)
@@ -81,12 +82,12 @@ class Counting(NamedTuple):
         send("set")  # The keys exist from here on.
         tell("instrumentation", "on")
         found = {}
-        for dump, command in enumerate(("set", "get"), 1):
+        for dump, command in enumerate(requests, 1):
             tell("zero")
             send(command)
             tell("dump")
             with open(shutil.move(f"{self.place}/{pid}.{dump}", f"{self.profiles}/{name}-{command}.callgrind")) as file:
-                found[command.upper()] = read_profile(file, requests)
+                found["lock script" if command == "lock" else command.upper()] = read_profile(file, requests[command])
         return found
 
     def lone(self) -> str:
@@ -105,7 +106,7 @@ class Counting(NamedTuple):
                 file.write(struct.pack("q", time.monotonic_ns() + 200_000_000))
             try:
                 time.sleep(0.2)
-                found = self.profile("lone", nodes, self.requests, "-c", "1")
+                found = self.profile("lone", nodes, {"set": self.requests, "get": self.requests}, "-c", "1")
                 if nodes.leader() != 1:
                     raise Impossible("the node under callgrind has lost the lead")
             finally:
@@ -119,7 +120,8 @@ class Counting(NamedTuple):
         def count(name: str, server: Troupe | Redis) -> dict[str, Counts]:
             with running(server):
                 ask(server.port(), "CONFIG", "SET", "slowlog-log-slower-than", "-1")
-                return self.profile(name, server, 400 * self.requests, "-c", "16", "-P", "32")
+                requests = {"set": 400 * self.requests, "get": 400 * self.requests, "lock": 40 * self.requests}
+                return self.profile(name, server, requests, "-c", "16", "-P", "32")
 
         place = f"{self.place}/pipelined"
         sides = (count("pipelined", Troupe(self.program, place, self.port, 1, NODE_OPTIONS, {1: self.callgrind()})),

@@ -132,14 +132,19 @@ class LockScript(Counted):
     script = ("if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) end "
               "return redis.call('set', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2])")
 
+    @classmethod
+    def load(cls, port: int) -> list[str]:
+        """Loads the script, and returns its call for redis-benchmark."""
+        digest = run_client(["redis-cli", "-e", "-p", str(port), "script", "load", cls.script]).strip()
+        return ["evalsha", digest, "1", "lock:__rand_int__", "owner", "30000"]
+
     def send(self, server: Server, requests: int) -> float:
         assert isinstance(server, (Troupe, Redis))
         if server not in self.rates:
             fill(server.port(), 1_000_000, 16)
-        port = str(server.port())
-        digest = run_client(["redis-cli", "-e", "-p", port, "script", "load", self.script]).strip()
-        lines = run_client(["redis-benchmark", "-p", port, "-c", "64", "-r", "1000", "-n", str(requests), "--csv",
-                            "evalsha", digest, "1", "lock:__rand_int__", "owner", "30000"])
+        port = server.port()
+        lines = run_client(["redis-benchmark", "-p", str(port), "-c", "64", "-r", "1000", "-n", str(requests), "--csv",
+                            *self.load(port)])
         return float(next(csv.DictReader(lines.splitlines()))["rps"])
 
 
