@@ -210,6 +210,14 @@ std::optional<instant> leader::confirmed_at(instant now) const {
   return own_term_commit() ? std::optional{at_quorum(&follower_progress::confirmed_at, now)} : std::nullopt;
 }
 
+log_index leader::least_connected_match() const {
+  auto least = peer_.log.last_index();
+  for (const auto& [id, one] : followers_)
+    if (is_connected(one))
+      least = std::min(least, one.match);
+  return least;
+}
+
 bool leader::is_connected(const follower_progress& one) const {
   return one.sent_at > peer_.now - peer_.options.times.election_timeout_max;
 }

@@ -61,6 +61,8 @@ public:
   [[nodiscard]] change_step change_members(const change_request& request);
 
   [[nodiscard]] const std::map<peer_id, follower_progress>& followers() const { return followers_; }
+  /// Returns the last entry that all connected followers have.
+  [[nodiscard]] log_index least_connected_match() const;
   [[nodiscard]] bool is_current(peer_id id, term_number term, std::uint32_t incarnation) const;
   [[nodiscard]] const leader_log& log() const { return log_; }
   [[nodiscard]] bool wants_flush() const { return !peer_.disk.unwritten().empty() || reads_.has_fresh(); }

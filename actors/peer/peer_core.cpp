@@ -59,6 +59,7 @@ void peer_core::pass_on(raft_output& out) {
 peer_output peer_core::finish_step() {
   if (session_.exists() && session_start_.present() != session_start::phase::numbered)
     start_session();
+  raft_.trim_unneeded_log(feed_.applied_index());
   session_.send();
   if (const auto entry = agenda_.advance())
     agenda_.note_proposed(!run_raft(raft_event::propose{*entry}).refused);

@@ -64,7 +64,7 @@ public:
   void set_wall_time(std::int64_t wall, instant before, instant now) { raft_.set_wall_time(wall, before, now); }
 
   /// Keeps only the newest MiB of the durable log in memory. The window then grows again.
-  void shed_log_window() { raft_.trim_log(std::size_t{1} << 20); }
+  void shed_log_window() { raft_.trim_log(raft::small_window_bytes); }
 
   [[nodiscard]] peer_state describe(instant now) const;
   [[nodiscard]] const raft& its_raft() const { return raft_; }

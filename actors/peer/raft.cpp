@@ -92,6 +92,13 @@ void raft::handle(raft_event::tick event) {
   peer_.set_leader(nobody); // Clients hear that there is none, until one is heard again.
 }
 
+void raft::trim_unneeded_log(log_index applied) {
+  if (peer_.log.window_bytes() <= small_window_bytes)
+    return;
+  const auto replicated = is_leader() ? leadership()->least_connected_match() : applied;
+  peer_.log.trim(small_window_bytes, std::min({applied, replicated, peer_.disk.durable_last()}).next());
+}
+
 instant raft::next_deadline() const {
   const auto of_role = std::visit([](const auto& each) { return each.deadline(); }, role_);
   return phase_ != phase::active ? instant::max() : is_leader() ? of_role : std::min(of_role, election_deadline());

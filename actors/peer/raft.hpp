@@ -71,6 +71,10 @@ public:
   /// Frees entries in memory that can be read back from the disk.
   void trim_log() { trim_log(peer_.options.limits.log_window_bytes); }
   void trim_log(std::size_t most_bytes) { peer_.log.trim(most_bytes, peer_.disk.durable_last().next()); }
+  /// Frees durable entries up to `applied` that all connected followers have, down to `small_window_bytes`.
+  void trim_unneeded_log(log_index applied);
+  /// A follower keeps this much for the others, in case it is elected.
+  static constexpr std::size_t small_window_bytes = std::size_t{1} << 20;
 
 private:
   enum class phase { made, active, stopped };

@@ -56,7 +56,7 @@ TEST_CASE("a start takes little of a long log into memory, and the service hears
   for (int i = 0; i < 40; ++i)
     REQUIRE(world.start(world.peers[one], large).is_leader);
   CHECK(world.hear(40).at(one).size() == 40);
-  CHECK(world.state(world.peers[one]).log_window_bytes > 40 * large.size());
+  CHECK(world.state(world.peers[one]).log_window_bytes < 40 * large.size()); // Applied entries leave memory.
   caf::anon_send(world.peers[one], stop_peer{});
   world.await_end(world.peers[one]);
 

@@ -54,3 +54,34 @@ SCENARIO("entries that have left memory are read back for a replicator") {
     CHECK(std::get<entries_fetched>(peer.only<to_replicator>().message).batches.empty());
   }
 }
+
+SCENARIO("entries leave memory once nobody needs them") {
+  leader_parts peer{{}, 10, 300'000};
+  auto& leader = peer.leader;
+  const auto kept_behind = [&](std::uint64_t applied) {
+    leader.core().trim_unneeded_log(log_index{applied});
+    return leader.state().log.window_bytes() / 300'000;
+  };
+  leader.hears_of_follower(3, 5);
+  CHECK(kept_behind(3) == 8);
+  CHECK(kept_behind(11) == 6);
+  WHEN("the slow follower catches up") {
+    leader.hears_of_follower(3, 11);
+    CHECK(kept_behind(11) == 3);
+  }
+  WHEN("the slow follower falls silent") {
+    for (int beat = 0; beat < 12; ++beat) {
+      leader.hears_of_follower(2, 11);
+      leader.wait(std::chrono::milliseconds{100});
+    }
+    REQUIRE(leader.core().is_leader());
+    CHECK(kept_behind(11) == 3);
+  }
+  WHEN("the followers are ahead of the leader's disk") {
+    for (int i = 0; i < 5; ++i)
+      leader.proposes(std::string(300'000, 'x'));
+    leader.hears_of_follower(2, 16);
+    leader.hears_of_follower(3, 16);
+    CHECK(kept_behind(16) == 5);
+  }
+}
