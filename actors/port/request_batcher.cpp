@@ -61,8 +61,11 @@ std::optional<request_batcher::submission> request_batcher::next(kind& kind, ope
 }
 
 bool request_batcher::has_few_behind_unanswered(operation what) const {
+  // Commands leave early, so that the leader works while the last batch syncs. Queries have no sync to overlap.
+  constexpr std::size_t enough_commands = 16;
   const auto& kind = of(what);
   return kind.waiting.size() == 1 && is_small(kind.waiting.front().block.count(), kind.waiting.front().block.size_bytes())
+      && (what == operation::query || kind.waiting.front().block.count() < enough_commands)
       && submitted_.contains(kind.last_submitted);
 }
 

@@ -442,6 +442,23 @@ TEST_CASE("CLIENT LIST shows who is there, in the order of their coming") {
   CHECK_EQ(list.find("id=" + std::to_string(bob)), std::string::npos);
 }
 
+TEST_CASE("sixteen writes do not wait for the batch before them, but sixteen reads do") {
+  auto limits = server_limits{};
+  limits.batch_wait = usual_batch_wait;
+  auto house = fake_gateway{limits};
+  const auto write_and_read = [&] {
+    house.says(house.client_comes(), "SET a 1\r\n");
+    house.says(house.client_comes(), "GET a\r\n");
+    house.turn_ends();
+  };
+  write_and_read();
+  house.accepts(1);
+  house.accepts(2);
+  for (int i = 0; i < 16; ++i)
+    write_and_read();
+  CHECK_EQ(house.handed_in(), (words{"command 1", "query 1", "command 16"}));
+}
+
 TEST_IN_BOTH_MODES("a few commands wait a moment for the answer to the batch before them") {
   auto limits = server_limits{};
   limits.batch_wait = usual_batch_wait;
