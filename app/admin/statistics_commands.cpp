@@ -40,8 +40,9 @@ void get_slow(node_call& c) {
     c.reply.integer(one.id);
     c.reply.integer(one.at);
     c.reply.integer(one.microseconds);
-    c.reply.array(one.arguments.size());
-    for (const auto& each : one.arguments)
+    const auto arguments = one.arguments();
+    c.reply.array(arguments.size());
+    for (const auto& each : arguments)
       c.reply.bulk(each);
     c.reply.bulk(one.address);
     c.reply.bulk(one.name);

@@ -1,7 +1,6 @@
 #include "app/node/command_timer.hpp"
 
 #include "app/node/client_reports.hpp"
-#include "app/protocol/parser.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -53,16 +52,12 @@ command_timer::mark command_timer::start(const client_request& request, const ma
   return made;
 }
 
-/// Returns the arguments of a started command, as SLOWLOG shows them.
-std::vector<std::string> command_timer::shown(const mark& of) const {
-  const auto limits = client_limits{};
-  auto reader = parser{limits};
-  reader.feed(
-      std::string_view{texts_}.substr(std::min<std::size_t>(of.text_at - texts_begin_, texts_.size()), of.text_bytes));
-  if (reader.next() != parser::outcome::command)
-    return {std::string{node_.table.listed()[of.command].name}};
-  const auto arguments = reader.arguments();
-  return of.is_cut ? std::vector<std::string>{arguments.begin(), arguments.end()} : shown_arguments(arguments);
+/// Returns a started command as a RESP array. If its text was not kept, that has only its name.
+std::string command_timer::text_of(const mark& of) const {
+  auto text = texts_.substr(std::min<std::size_t>(of.text_at - texts_begin_, texts_.size()), of.text_bytes);
+  if (text.empty())
+    append_array(text, {std::string{node_.table.listed()[of.command].name}});
+  return text;
 }
 
 void command_timer::finish(const mark& started, std::string_view reply) {
@@ -71,7 +66,7 @@ void command_timer::finish(const mark& started, std::string_view reply) {
   const auto& settings = node_.settings.now();
   count(started.command, microseconds, reply);
   if (settings.slower_than >= 0 && microseconds >= settings.slower_than)
-    log_slow(shown(started), microseconds);
+    log_slow(text_of(started), started.is_cut, microseconds);
   if (settings.latency_threshold > 0 && microseconds >= 1000 * settings.latency_threshold)
     node_.latency.add(node_.table.listed()[started.command].has(commands::fast) ? "fast-command" : "command",
                       {node_.unix_time() / 1000, static_cast<std::uint64_t>(microseconds / 1000)});
@@ -86,8 +81,11 @@ void command_timer::clear() {
 
 void command_timer::count(const client_request& request, std::string_view reply) {
   count(request.row.number, 0, reply);
-  if (const auto& settings = node_.settings.now(); settings.slower_than == 0 && settings.slow_log_entries > 0)
-    log_slow(shown_arguments(without_secrets(node_.table, request.arguments)), 0);
+  if (const auto& settings = node_.settings.now(); settings.slower_than == 0 && settings.slow_log_entries > 0) {
+    std::string text;
+    append_array(text, shown_arguments(without_secrets(node_.table, request.arguments)));
+    log_slow(std::move(text), true, 0);
+  }
 }
 
 void command_timer::count(std::size_t command, std::int64_t microseconds, std::string_view reply) {
@@ -98,9 +96,9 @@ void command_timer::count(std::size_t command, std::int64_t microseconds, std::s
                             node_.settings.now().tracks_latency);
 }
 
-void command_timer::log_slow(std::vector<std::string> arguments, std::int64_t microseconds) {
+void command_timer::log_slow(std::string text, bool is_cut, std::int64_t microseconds) {
   node_.slow_log.add(
-      {0, node_.unix_time() / 1000, microseconds, std::move(arguments), client_.who.address, client_.name},
+      {0, node_.unix_time() / 1000, microseconds, std::move(text), client_.who.address, client_.name, is_cut},
       node_.settings.now().slow_log_entries);
 }
 

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <vector>
 
 namespace troupe::resp {
 
@@ -43,9 +42,9 @@ public:
   void count(const client_request& request, std::string_view reply);
 
 private:
-  [[nodiscard]] std::vector<std::string> shown(const mark& of) const;
+  [[nodiscard]] std::string text_of(const mark& of) const;
   void count(std::size_t command, std::int64_t microseconds, std::string_view reply);
-  void log_slow(std::vector<std::string> arguments, std::int64_t microseconds);
+  void log_slow(std::string text, bool is_cut, std::int64_t microseconds);
 
   node_state& node_;
   const client_state& client_;

@@ -1,5 +1,7 @@
 #include "app/node/slow_log.hpp"
 
+#include "app/protocol/parser.hpp"
+
 #include <utility>
 
 namespace troupe::resp {
@@ -24,6 +26,16 @@ std::vector<std::string> shown_arguments(std::span<const std::string_view> argum
   if (shown < arguments.size())
     all.push_back("... (" + std::to_string(arguments.size() - shown) + " more arguments)");
   return all;
+}
+
+std::vector<std::string> slow_command::arguments() const {
+  const auto limits = client_limits{};
+  auto reader = parser{limits};
+  reader.feed(text);
+  if (reader.next() != parser::outcome::command)
+    return {};
+  const auto all = reader.arguments();
+  return is_cut ? std::vector<std::string>{all.begin(), all.end()} : shown_arguments(all);
 }
 
 void slow_log::add(slow_command one, std::size_t most) {

@@ -17,11 +17,15 @@ namespace troupe::resp {
 
 struct slow_command {
   std::uint64_t id = 0;
-  std::int64_t at = 0;                ///< The time of the reply, in seconds since 1970.
-  std::int64_t microseconds = 0;      ///< From receiving the command to its reply.
-  std::vector<std::string> arguments; ///< The result of `shown_arguments`.
-  std::string address;                ///< The client's address.
-  std::string name;                   ///< The client's name.
+  std::int64_t at = 0;           ///< The time of the reply, in seconds since 1970.
+  std::int64_t microseconds = 0; ///< From receiving the command to its reply.
+  std::string text;    ///< The command as a RESP array. Most entries are dropped unread, so it is parsed late.
+  std::string address; ///< The client's address.
+  std::string name;    ///< The client's name.
+  bool is_cut = false; ///< `text` holds the result of `shown_arguments`, not what the client sent.
+
+  /// Returns the arguments as SLOWLOG shows them.
+  [[nodiscard]] std::vector<std::string> arguments() const;
 };
 
 class slow_log {

@@ -139,7 +139,7 @@ SCENARIO("SLOWLOG shows the arguments of each command of a pipeline, however it 
                  + "\r\n*3\r\n$3\r\nSET\r\n$1\r\nc\r\n$5000\r\n" + value + "\r\n");
   auto shown = std::vector<std::vector<std::string>>{};
   for (const auto& each : house.core.node().slow_log.entries())
-    shown.push_back(each.arguments);
+    shown.push_back(each.arguments());
   const auto cut = std::string(128, 'x') + "... (4872 more bytes)";
   REQUIRE(shown.size() >= 4);
   shown.resize(4);

@@ -99,7 +99,8 @@ TEST_CASE("SLOWLOG keeps the newest commands, with as much of their arguments as
   CHECK(many.back() == "... (9 more arguments)");
   auto slow = slow_log{};
   for (auto i = 0; i < 5; ++i)
-    slow.add({0, i, 20'000, many, "127.0.0.1:9", ""}, 3);
+    slow.add({0, i, 20'000, "*1\r\n$200\r\n" + std::string(200, 'x') + "\r\n", "127.0.0.1:9", ""}, 3);
+  CHECK(slow.entries().front().arguments() == shown({std::string(200, 'x')}));
   CHECK(slow.entries().size() == 3);
   CHECK(slow.entries().front().id == 4);
   slow.clear();
