@@ -1,3 +1,4 @@
+#include "app/scripts/lua/block_pool.hpp"
 #include "app/scripts/lua/interpreter.hpp"
 
 #include <doctest/doctest.h>
@@ -45,6 +46,28 @@ std::string keeping(int mebibytes) {
 }
 
 } // namespace
+
+TEST_CASE("Lua's pool reuses small blocks, and keeps few") {
+  scripts::block_pool pool;
+  std::vector<void*> blocks(10'000);
+  for (auto& each : blocks)
+    each = pool.resize(nullptr, 0, 56);
+  for (auto* each : blocks)
+    CHECK(pool.resize(each, 56, 0) == nullptr);
+  const auto kept = pool.bytes();
+  CHECK(kept <= scripts::block_pool::most_bytes);
+  std::size_t size = 41;
+  auto* block = pool.resize(nullptr, 0, size);
+  CHECK(pool.bytes() == kept - 56);
+  for (const std::size_t next : {56, 57, 248, 249, 5000, 233, 1, 24}) {
+    const auto letter = static_cast<char>(next);
+    const auto common = std::min(size, next);
+    std::memset(block, letter, size);
+    block = pool.resize(block, std::exchange(size, next), next);
+    CHECK(std::string(static_cast<char*>(block), common) == std::string(common, letter));
+  }
+  CHECK(pool.resize(block, size, 0) == nullptr);
+}
 
 TEST_CASE("Garbage does not count against Lua's memory") {
   CHECK(outcome_of("local items,page,n={},('x'):rep(2^20),0 for i=1,20000 do items[i]='item'..i end "

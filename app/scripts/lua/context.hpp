@@ -2,6 +2,7 @@
 /// What the C functions of one Lua state share.
 #pragma once
 
+#include "app/scripts/lua/block_pool.hpp"
 #include "app/scripts/lua/interpreter.hpp"
 
 #include <lua5.1/lua.hpp>
@@ -43,6 +44,7 @@ struct lua_context {
 
   lua_State* lua = nullptr;
   std::size_t bytes = 0; ///< Allocated by Lua.
+  block_pool pool;       ///< Its blocks count as garbage does.
   std::string stopped;
 
   // References into the registry.

@@ -30,12 +30,13 @@ constexpr std::size_t most_kept_bytes = interpreter::most_bytes / 4;
 void* allocate_for_lua(void* owner, void* block, std::size_t old_bytes, std::size_t bytes) {
   auto& context = *static_cast<lua_context*>(owner);
   const auto total = context.bytes - old_bytes + bytes;
-  if (bytes > old_bytes && total > 4 * interpreter::most_bytes) {
+  if (bytes > old_bytes && total + context.pool.bytes() > 4 * interpreter::most_bytes) {
     context.stop_for_memory();
     return nullptr;
   }
   if (bytes > old_bytes && total > context.granted_bytes && context.host != nullptr) {
-    if (!context.host->take_memory(bytes + grant_bytes, total)) { // `realloc` may need the old block and the new one.
+    // `realloc` may need the old block and the new one.
+    if (!context.host->take_memory(bytes + grant_bytes, total + context.pool.bytes())) {
       context.ask_host();
       return nullptr;
     }
@@ -51,9 +52,13 @@ void* allocate_for_lua(void* owner, void* block, std::size_t old_bytes, std::siz
     lua_sethook(context.lua, lua_gethook(context.lua), LUA_MASKCOUNT, 1);
     lua_gc(context.lua, LUA_GCSETPAUSE, pause_near_limit);
   }
+#if defined(__SANITIZE_ADDRESS__) || defined(TROUPE_FUZZ) // The pool would hide faults from the sanitizer.
   if (bytes == 0)
     std::free(block);
   auto* moved = bytes == 0 ? nullptr : std::realloc(block, bytes);
+#else
+  auto* moved = context.pool.resize(block, old_bytes, bytes);
+#endif
   if (bytes == 0 || moved != nullptr)
     context.bytes = total;
   return moved;
@@ -243,7 +248,7 @@ bool interpreter::is_reusable() const {
 }
 
 std::size_t interpreter::bytes() const {
-  return context_->bytes;
+  return context_->bytes + context_->pool.bytes();
 }
 
 std::string interpreter::compile(const lua_code& script, script_host& host) {
