@@ -69,6 +69,29 @@ TEST_CASE("Lua's pool reuses small blocks, and keeps few") {
   CHECK(pool.resize(block, size, 0) == nullptr);
 }
 
+TEST_CASE("A compiled script is found without an allocation in Lua") {
+  scripts::interpreter lua;
+  impatient_host host;
+  REQUIRE(lua.compile({"one", "return 1"}, host).empty());
+  REQUIRE(lua.compile({"two", "return 2"}, host).empty());
+  const auto before = lua.bytes();
+  for (int i = 0; i < 1000; ++i)
+    CHECK(lua.compile({"one", "return 1"}, host).empty());
+  CHECK(lua.bytes() == before);
+  CHECK(lua.run({"one", "return 1"}, {.keys = {}, .arguments = {}, .most_reply_bytes = 1000}, host) == ":1\r\n");
+}
+
+TEST_CASE("ARGV with a nil is as long as a table that has grown element by element") {
+  const scripts::lua_code script{"digest",
+                                 "local t={} for i=1,#ARGV do t[i]=1 end for i=1,#t do "
+                                 "t[i],ARGV[i]=nil,nil if #t~=#ARGV then return i end t[i],ARGV[i]=1,1 end return 0"};
+  scripts::interpreter lua;
+  impatient_host host;
+  REQUIRE(lua.compile(script, host).empty());
+  for (std::vector<std::string_view> all; all.size() < 70; all.emplace_back("x"))
+    CHECK(lua.run(script, {.keys = {}, .arguments = all, .most_reply_bytes = 1000}, host) == ":0\r\n");
+}
+
 TEST_CASE("Garbage does not count against Lua's memory") {
   CHECK(outcome_of("local items,page,n={},('x'):rep(2^20),0 for i=1,20000 do items[i]='item'..i end "
                    "for i=1,200 do local whole=items[i]..page n=n+1 end return n")

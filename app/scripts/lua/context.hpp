@@ -7,6 +7,7 @@
 
 #include <lua5.1/lua.hpp>
 
+#include <map>
 #include <span>
 
 namespace troupe::scripts {
@@ -43,16 +44,18 @@ struct lua_context {
   [[nodiscard]] bool is_unprotected() const { return protected_calls == 0; }
 
   lua_State* lua = nullptr;
-  std::size_t bytes = 0; ///< Allocated by Lua.
+  std::size_t bytes = 0; ///< Allocated by Lua, and for `scripts`.
   block_pool pool;       ///< Its blocks count as garbage does.
   std::string stopped;
 
   // References into the registry.
   int globals = LUA_NOREF;         ///< The table behind `_G`.
   int library_globals = LUA_NOREF; ///< Takes its place while a library is loaded.
-  int compiled = LUA_NOREF;        ///< Scripts and libraries, by their digests.
+  int libraries = LUA_NOREF;       ///< Their callbacks, by their digests.
   int locked = LUA_NOREF;          ///< What `getmetatable` returns for a read-only table.
   int callbacks = LUA_NOREF;       ///< Of the library that is being loaded, by lower-case name.
+  /// Compiled scripts, by their digests. Finding one here needs no protected call.
+  std::map<std::string, int, std::less<>> scripts;
 
   // Of the present run.
   script_host* host = nullptr;

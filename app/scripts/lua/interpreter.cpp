@@ -4,6 +4,7 @@
 #include "app/scripts/lua/context.hpp"
 #include "app/scripts/lua/internals.hpp"
 
+#include <bit>
 #include <cstdlib>
 #include <new>
 
@@ -162,7 +163,8 @@ std::string reply_of_call(lua_State* lua, int arguments, std::string_view name, 
 }
 
 void push_words(lua_State* lua, command_words words) {
-  lua_newtable(lua); // It grows as in Redis, which decides its length with nil.
+  // In Redis the table grows to this size, which decides its length with nil.
+  lua_createtable(lua, words.empty() ? 0 : static_cast<int>(std::bit_ceil(words.size())), 0);
   int place = 0;
   for (const auto each : words) {
     push_text(lua, each);
@@ -178,16 +180,15 @@ void set_words(lua_State* lua, const char* name, const command_words* words) {
   lua_pop(lua, 1);
 }
 
-/// Pushes what is kept under `digest`. Returns false if it is not of that type: a script is a function, a library a
-/// table.
-bool push_compiled(lua_State* lua, std::string_view digest, int type) {
-  lua_rawgeti(lua, LUA_REGISTRYINDEX, lua_context::of(lua).compiled);
-  return push_field(lua, -1, digest) == type;
+/// Pushes a library's callbacks. Returns false if it is not loaded.
+bool push_library(lua_State* lua, std::string_view digest) {
+  lua_rawgeti(lua, LUA_REGISTRYINDEX, lua_context::of(lua).libraries);
+  return push_field(lua, -1, digest) == LUA_TTABLE;
 }
 
-/// Keeps the value on top under `digest`.
-void keep_compiled(lua_State* lua, std::string_view digest) {
-  lua_rawgeti(lua, LUA_REGISTRYINDEX, lua_context::of(lua).compiled);
+/// Keeps the callbacks on top under `digest`.
+void keep_library(lua_State* lua, std::string_view digest) {
+  lua_rawgeti(lua, LUA_REGISTRYINDEX, lua_context::of(lua).libraries);
   push_text(lua, digest);
   lua_pushvalue(lua, -3);
   lua_rawset(lua, -3);
@@ -213,7 +214,7 @@ std::string load_library(lua_State* lua, const lua_code& library, std::vector<re
   if (!has_run)
     return "ERR Error registering functions: " + failure.error;
   lua_rawgeti(lua, LUA_REGISTRYINDEX, context.callbacks);
-  keep_compiled(lua, library.digest);
+  keep_library(lua, library.digest);
   return {};
 }
 
@@ -230,7 +231,7 @@ interpreter::interpreter(redis_version reported) : context_{std::make_unique<lua
     protect(*context_, nullptr, [this](lua_State* lua) {
       install_globals(lua);
       lua_newtable(lua);
-      context_->compiled = luaL_ref(lua, LUA_REGISTRYINDEX);
+      context_->libraries = luaL_ref(lua, LUA_REGISTRYINDEX);
     });
   } catch (const script_stopped&) {
     lua_close(made);
@@ -252,13 +253,18 @@ std::size_t interpreter::bytes() const {
 }
 
 std::string interpreter::compile(const lua_code& script, script_host& host) {
+  constexpr std::size_t map_entry_bytes = 144;
   std::string error;
+  if (context_->scripts.contains(script.digest))
+    return error;
   protect(*context_, &host, [&](lua_State* lua) {
-    if (push_compiled(lua, script.digest, LUA_TFUNCTION))
-      return;
     error = push_script(lua, script.source, script_chunk);
-    error.empty() ? keep_compiled(lua, script.digest)
-                  : void(error.insert(0, "ERR Error compiling script (new function): "));
+    if (!error.empty()) {
+      error.insert(0, "ERR Error compiling script (new function): ");
+      return;
+    }
+    context_->scripts.emplace(script.digest, luaL_ref(lua, LUA_REGISTRYINDEX));
+    context_->bytes += map_entry_bytes;
   });
   return error;
 }
@@ -268,7 +274,7 @@ std::string interpreter::run(const lua_code& script, const invocation& with, scr
   protect(*context_, &host, [&](lua_State* lua) {
     set_words(lua, "KEYS", &with.keys);
     set_words(lua, "ARGV", &with.arguments);
-    push_compiled(lua, script.digest, LUA_TFUNCTION);
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, context_->scripts.find(script.digest)->second);
     reply = reply_of_call(lua, 0, script.digest, with);
     set_words(lua, "KEYS", nullptr);
     set_words(lua, "ARGV", nullptr);
@@ -287,7 +293,7 @@ std::string interpreter::call(const lua_code& library, std::string_view function
   std::string reply;
   std::vector<registered_function> unused;
   protect(*context_, &host, [&](lua_State* lua) {
-    if (!push_compiled(lua, library.digest, LUA_TTABLE))
+    if (!push_library(lua, library.digest))
       if (const auto error = load_library(lua, library, unused); !error.empty())
         return reply::append_error(reply, error);
     if (push_field(lua, -1, lower_case(function)) != LUA_TFUNCTION)
