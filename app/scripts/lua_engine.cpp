@@ -13,6 +13,7 @@
 #include <map>
 #include <new>
 #include <set>
+#include <thread>
 
 namespace troupe::scripts {
 
@@ -285,8 +286,7 @@ public:
   std::string run(commands::call& c, commands::script_request& request) override {
     if (!request.times) {
       const auto now = options_.clock();
-      request.times = {now, options_.processor_time ? options_.processor_time() : duration{},
-                       now + request.limits.time};
+      request.times = {now, options_.processor_time ? processor_time_at(now) : duration{}, now + request.limits.time};
     }
     auto& user = user_of(request);
     script_commands host{table_, options_, *user.may, c, request};
@@ -368,6 +368,21 @@ private:
     int version = 0; ///< The one that `lua` reports.
   };
 
+  struct processor_reading {
+    std::thread::id thread;
+    instant at;
+    duration used{};
+  };
+
+  /// Reading the processor time takes a system call, so scripts in quick succession share one reading.
+  /// The result is at most a millisecond high, in the script's favour.
+  duration processor_time_at(instant now) {
+    constexpr duration most_age = std::chrono::milliseconds{1};
+    if (const auto thread = std::this_thread::get_id(); thread != reading_.thread || now - reading_.at >= most_age)
+      reading_ = {thread, now, options_.processor_time()};
+    return reading_.used + (now - reading_.at);
+  }
+
   user_state& user_of(const commands::script_request& request) {
     constexpr std::size_t most_users = 16;
     auto found = users_.find(request.user);
@@ -395,6 +410,7 @@ private:
   engine_options options_;
   std::map<std::string, user_state, std::less<>> users_;
   std::size_t evictions_ = 0;
+  processor_reading reading_;
 };
 
 } // namespace

@@ -71,7 +71,11 @@ struct replicas {
   [[nodiscard]] scripts::engine_options options() {
     return {.log = [this](int, std::string_view text) { logged.emplace_back(text); },
             .clock = [this] { return now += step; },
-            .processor_time = [this] { return now.time_since_epoch() / busy_threads; },
+            .processor_time =
+                [this] {
+                  ++processor_readings;
+                  return now.time_since_epoch() / busy_threads;
+                },
             .on_limit = [this](auto user, auto script, auto) { limited.push_back(std::string{user}.append(script)); },
             .cache_bytes = cache_bytes};
   }
@@ -84,6 +88,7 @@ struct replicas {
   duration step = std::chrono::microseconds{1};
   int busy_threads = 1; ///< They share one processor.
   evaluation_limits limits{std::chrono::milliseconds{500}, std::size_t{8} << 20};
+  int processor_readings = 0;
   int events = 0;
   words logged;
   words limited;
@@ -593,6 +598,16 @@ TEST_CASE("The time limit counts only what the script's thread has got of the pr
   both.busy_threads = 20;
   CHECK(both.eval(two_seconds) == ":1\r\n");
   CHECK(both.limited == words{"default" + scripts::digest_of(two_seconds)});
+}
+
+TEST_CASE("Scripts of one millisecond share a reading of the processor time") {
+  replicas both{3};
+  for (int i = 0; i < 20; ++i)
+    both.eval("return 1");
+  CHECK(both.processor_readings == 1);
+  both.now += std::chrono::milliseconds{1};
+  both.eval("return 1");
+  CHECK(both.processor_readings == 2);
 }
 
 TEST_CASE("A script that has waited too long gets BUSY, and does not run") {
