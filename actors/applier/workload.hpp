@@ -201,6 +201,8 @@ public:
       const auto before = portion.answers.count();
       if (before % prefetched_queries == 0)
         announce_next(machine);
+      if (before == prefetched_queries)
+        reserve_for_rest(portion.answers);
       machine.query((*next_).content, portion.answers);
       TROUPE_ASSERT(portion.answers.count() == before + 1, "a state machine answers each query, once");
     }
@@ -217,6 +219,13 @@ public:
 
 private:
   static constexpr std::size_t prefetched_queries = 32;
+
+  /// Expects the other answers to be like the first ones. Growing step by step would copy each about once more.
+  void reserve_for_rest(answer_list& answers) const {
+    constexpr std::size_t most_bytes = std::size_t{256} << 10;
+    const auto count = std::min<std::size_t>(block_.count - answered_, most_at_once);
+    answers.bytes.reserve(std::min((answers.bytes.size() / answers.count() + 1) * (count + 1), most_bytes));
+  }
 
   void announce_next(const state_machine& machine) const {
     std::array<std::string_view, prefetched_queries> contents;
