@@ -27,15 +27,18 @@ function(troupe_unit target name regex)
 endfunction()
 
 option(TROUPE_QUICK_BUILD "Hardly optimise code that does not run for each request" OFF)
+set(TROUPE_PROFILE "" CACHE STRING "The pass of a profile-guided build, which script/package sets: generate or use")
 
 # Marks a target as code that does not run for each request. -Og compiles twice as fast as -O2, and faster than -O0.
 # GCC optimises as the precompiled header was optimised, whatever the flags say. So cold targets share a twin of it.
 function(troupe_cold target)
-  if(NOT TROUPE_QUICK_BUILD)
+  if(NOT TROUPE_QUICK_BUILD AND NOT TROUPE_PROFILE)
     return()
   endif()
-  # With -Og, GCC 12 warns wrongly about <regex> and <optional>.
-  target_compile_options(${target} PRIVATE -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+  if(TROUPE_QUICK_BUILD)
+    # With -Og, GCC 12 warns wrongly about <regex> and <optional>.
+    target_compile_options(${target} PRIVATE -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+  endif()
   set_target_properties(${target} PROPERTIES TROUPE_IS_COLD ON)
   get_target_property(owner ${target} PRECOMPILE_HEADERS_REUSE_FROM)
   if(NOT owner)

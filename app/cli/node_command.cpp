@@ -36,6 +36,9 @@
 #include <stdexcept>
 #include <vector>
 
+// GCC's function. It is null except in the program that script/package trains.
+[[gnu::weak]] void write_training_profile() asm("__gcov_dump");
+
 namespace troupe {
 
 namespace {
@@ -401,6 +404,8 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   caf::anon_send_exit(gateway, caf::exit_reason::user_shutdown);
   node.stop();
   await_end(system, {gateway, peer});
+  if (write_training_profile != nullptr)
+    write_training_profile();
   leave(is_removed, settings.logs_as);
 }
 
