@@ -188,7 +188,7 @@ function(troupe_script_test name)
   add_test(NAME ${name} COMMAND ${ARGN})
   set_tests_properties(${name} PROPERTIES LABELS scripts)
 endfunction()
-troupe_script_test("script/compare and script/growth refuse what makes no sense, and print medians and reasons"
+troupe_script_test("script/compare and script/growth refuse what makes no sense, and print ratios and reasons"
                    python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/measuring_test.py)
 troupe_script_test("script/test and CI count, cut off and rotate their checks, and compilers fit into the memory"
                    /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts/checks_test.py)

@@ -34,9 +34,9 @@ class EvictingSets(RedisBenchmark):
         super().__init__("set", 64, pipeline, keys=100_000_000)
 
     def send(self, server: Server, requests: int) -> float:
-        assert isinstance(server, (Troupe, Redis))
         if isinstance(server, Redis):
             limit_redis(server, "allkeys-lru", LIMIT_BYTES)
+        assert isinstance(server, (Troupe, Redis))
         while info_number(server, "evicted_keys:") == 0:
             super().send(server, 100_000)
         return super().send(server, requests)
@@ -58,6 +58,9 @@ class ZipfReads:
 
     def __call__(self, server: Server, _seconds: float) -> Speed:
         assert isinstance(server, (Troupe, Redis))
+        return self.measure(server)
+
+    def measure(self, server: Troupe | Redis) -> Speed:
         if server not in self.dice:
             self.dice[server] = random.Random(1)
             self.warm_up(server)

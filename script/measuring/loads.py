@@ -71,7 +71,7 @@ class Counted(abc.ABC):
     def __call__(self, server: Server, seconds: float) -> Speed:
         if server not in self.rates:
             self.rates[server] = self.send(server, self.first_requests)
-        requests = max(self.first_requests, int(self.rates[server] * seconds))
+        requests = max(self.first_requests // 2, int(self.rates[server] * seconds))
         servers_before, client_before = server.cpu_seconds(), client_seconds()
         rate = self.rates[server] = self.send(server, requests)
         servers, client = server.cpu_seconds() - servers_before, client_seconds() - client_before
@@ -85,7 +85,7 @@ class RedisBenchmark(Counted):
         self.options = ["-t", command, "-c", str(clients), "-P", str(pipeline), "-d", str(VALUE_BYTES)]
         if keys > 1:
             self.options += ["-r", str(keys)]
-        self.first_requests = 2000 * pipeline
+        self.first_requests = min(2000, 200 * clients) * pipeline
         self.filled: set[Troupe | Redis] = set()
 
     def fill(self, server: Troupe | Redis) -> None:
@@ -103,7 +103,7 @@ class RedisBenchmark(Counted):
 
 
 class ClosedLoop(Counted):
-    """SET or GET from tests/bench/closed_loop.cpp, the one client that can drive all yardsticks."""
+    """SET, GET or transactions from tests/bench/closed_loop.cpp, the one client that can drive all yardsticks."""
 
     keys = 100000
 
@@ -111,7 +111,7 @@ class ClosedLoop(Counted):
         super().__init__()
         self.program = compile_tool("closed_loop")
         self.command, self.clients, self.pipeline = command, clients, pipeline
-        self.first_requests = 2000 * pipeline
+        self.first_requests = min(2000, 200 * clients) * pipeline
 
     def send(self, server: Server, requests: int) -> float:
         assert isinstance(server, (Troupe, Redis, Floor))

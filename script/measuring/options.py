@@ -1,6 +1,8 @@
 """The words behind a script's name."""
 import os
+import re
 import sys
+from collections.abc import Mapping
 from typing import NamedTuple, NoReturn
 
 
@@ -10,6 +12,7 @@ class Options(NamedTuple):
     numbers: dict[str, int]
     names: dict[str, list[str]]
     directories: dict[str, str]
+    decimals: dict[str, float]
 
 
 def refuse(script: str, words: str, usage: str) -> NoReturn:
@@ -24,17 +27,18 @@ def directory_of(script: str, option: str, value: str, usage: str) -> str:
 
 
 def read_options(script: str, usage: str, words: list[str],
-                 numbers: dict[str, int], names: dict[str, list[str]], directories: dict[str, str]) -> Options:
-    """`numbers` and `directories` are options with their defaults; `names` are options with all names that they take,
-    which is the default, too. Ends the script if one makes no sense, or asks for help."""
-    found = Options(dict(numbers), dict(names), dict(directories))
+                 numbers: dict[str, int], names: dict[str, list[str]], directories: dict[str, str],
+                 decimals: Mapping[str, float] = {}) -> Options:
+    """`numbers`, `directories` and `decimals` are options with their defaults; `names` are options with all names that
+    they take, which is the default, too. Ends the script if one makes no sense, or asks for help."""
+    found = Options(dict(numbers), dict(names), dict(directories), dict(decimals))
     words = list(words)
     while words:
         option = words.pop(0)
         if option in ("--help", "-h"):
             print(usage.strip())
             sys.exit(0)
-        if option not in (*numbers, *names, *directories):
+        if option not in (*numbers, *names, *directories, *decimals):
             refuse(script, f"there is no option '{option}'", usage)
         if not words:
             refuse(script, f"{option} needs a value", usage)
@@ -43,6 +47,11 @@ def read_options(script: str, usage: str, words: list[str],
             if not value.isdecimal() or int(value) == 0:
                 refuse(script, f"{option} wants a number from 1 on, not '{value}'", usage)
             found.numbers[option] = int(value)
+            continue
+        if option in decimals:
+            if not re.fullmatch(r"\d*\.?\d+", value) or float(value) == 0:
+                refuse(script, f"{option} wants a number above 0, not '{value}'", usage)
+            found.decimals[option] = float(value)
             continue
         if option in directories:
             found.directories[option] = directory_of(script, option, value, usage)

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from measuring.servers import Impossible
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-RELEASES = {"first": "022c53a", "previous": "530e518f"}  # The commits of releases 0.1 and 0.3.
+RELEASES = {"first": "022c53a", "previous": "b1b3121b"}  # The commits of releases 0.1 and 0.4.
 
 
 def say(words: str) -> None:
@@ -52,13 +52,18 @@ def install(packages: list[str]) -> None:
         raise Impossible(f"{' '.join(missing)}: cannot be installed: {done.stderr.strip().splitlines()[-1:]}")
 
 
+def given_program(variable: str, target: str) -> str:
+    """The path of a program in the build that this environment variable names."""
+    there = os.environ[variable]
+    if not os.access(f"{there}/bin/{target}", os.X_OK):
+        raise Impossible(f"{variable}={there}: there is no program bin/{target}")
+    return f"{there}/bin/{target}"
+
+
 def build(*targets: str) -> list[str]:
     """The paths of these programs, in release builds; of those in $TROUPE_BUILD, if it is set."""
-    if there := os.environ.get("TROUPE_BUILD"):
-        for target in targets:
-            if not os.access(f"{there}/bin/{target}", os.X_OK):
-                raise Impossible(f"TROUPE_BUILD={there}: there is no program bin/{target}")
-        return [f"{there}/bin/{target}" for target in targets]
+    if os.environ.get("TROUPE_BUILD"):
+        return [given_program("TROUPE_BUILD", target) for target in targets]
     run_step([f"{TOP}/script/setup"], TOP)
     return build_in(TOP, targets)
 
@@ -78,7 +83,9 @@ def build_in(tree: str, targets: Sequence[str]) -> list[str]:
 
 def build_release(which: str, target: str) -> str:
     """The path of that program of one of RELEASES. A release without a library_bench gets today's."""
-    tree = f"{TOP}/build/{which}-release"
+    if which == "previous" and os.environ.get("PREVIOUS_BUILD"):
+        return given_program("PREVIOUS_BUILD", target)
+    tree = f"{TOP}/build/release-{RELEASES[which]}"
     os.makedirs(tree, exist_ok=True)
     run_step(["git", "archive", "--output", f"{tree}.tar", RELEASES[which]], TOP)
     run_step(["tar", "-xf", f"{tree}.tar"], tree)  # Files get the commit's time, so nothing is compiled twice.

@@ -320,4 +320,4 @@ class Counters(Processes):
         return None
 
 
-Server = Troupe | Redis | Floor | Etcd | Counters
+Server = Processes

@@ -8,7 +8,7 @@ import subprocess
 import time
 from typing import NamedTuple
 
-from measuring.loads import run_client
+from measuring.loads import Speed, run_client
 from measuring.preparing import say
 from measuring.servers import Impossible, Processes, Troupe, ask, running
 from measuring.table import markdown, middle, number
@@ -95,6 +95,19 @@ def used_mebibytes(ports: list[int], nodes: int) -> float:
     return max(by_node(used, nodes)) / 2 ** 20
 
 
+def fill_and_weigh(cluster: Sharded | RedisCluster, nodes: int, keys: int) -> float:
+    """Adds values of 1,000 bytes. Returns the MiB of the fullest node."""
+    write(cluster, nodes, keys, "--cluster", "-p", str(cluster.entry), "-P", "32", "-r", "2000000000", "-d", "1000")
+    time.sleep(2)  # Replicas catch up.
+    return used_mebibytes(cluster.ports, nodes)
+
+
+def node_memory(cluster: Processes, _seconds: float) -> Speed:
+    """A load for three fresh nodes. Its rate is the fullest one's MiB."""
+    assert isinstance(cluster, (Sharded, RedisCluster))
+    return Speed(fill_and_weigh(cluster, 3, 200_000), 0, 0)
+
+
 class Probe:
     """A cluster client that writes one key of the first slot."""
 
@@ -161,9 +174,7 @@ def measure(program: str, top: str, port: int, rounds: int, seconds: int, keys: 
         for nodes in (3, 6):
             with running(start(name, nodes)) as cluster:
                 row = cells(cluster, nodes, "--cluster", "-p", str(cluster.entry))
-                write(cluster, nodes, keys, "--cluster", "-p", str(cluster.entry), "-P", "32", "-r", "2000000000",
-                      "-d", "1000")
-                rows.append([f"{name}, {nodes} nodes", *row, number(used_mebibytes(cluster.ports, nodes))])
+                rows.append([f"{name}, {nodes} nodes", *row, number(fill_and_weigh(cluster, nodes, keys))])
             say(f"shards: {rows[-1]}")
         moves = []
         for _ in range(rounds):

@@ -1,4 +1,5 @@
 """Figures as people read them, in Markdown."""
+import math
 import statistics
 from collections.abc import Iterable, Sequence
 
@@ -12,6 +13,17 @@ def number(value: float) -> str:
 
 def middle(values: Iterable[float]) -> float:
     return statistics.median(values)
+
+
+def ratio(ones: Sequence[float], others: Sequence[float]) -> str:
+    """The geometric mean of the rounds' ratios, and its 95 % confidence interval by Student's t."""
+    logs = [math.log(one / other) for one, other in zip(ones, others, strict=True)]
+    mean, freedom = statistics.fmean(logs), len(logs) - 1
+    if freedom == 0:
+        return f"{math.exp(mean):.2f}"
+    t = {1: 12.71, 2: 4.30, 3: 3.18}.get(freedom, 1.96 + 2.37 / freedom + 3.5 / freedom ** 2)
+    margin = t * statistics.stdev(logs) / math.sqrt(len(logs))
+    return f"{math.exp(mean):.2f} ({math.exp(mean - margin):.2f} to {math.exp(mean + margin):.2f})"
 
 
 def markdown(heads: Sequence[str], rows: Iterable[Iterable[object]]) -> str:

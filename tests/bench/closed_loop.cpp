@@ -1,5 +1,6 @@
 // Clients that each send a pipeline of SETs or GETs, wait for its replies, and send the next. Prints requests a second.
 // With set-wait, each pipeline ends in a WAIT 1 0 that is not counted; redis-benchmark cannot send that.
+// With watch, a request is a transaction in three round trips: WATCH, GET, and MULTI with SET and EXEC.
 #include "tests/bench/loopback.hpp"
 
 #include <chrono>
@@ -36,11 +37,8 @@ public:
       for (int digit = 1, key = random_() % keys_; digit <= digits; ++digit, key /= 10)
         bytes_[i * request_bytes_ + key_end_ - digit] = '0' + key % 10;
     write_all(fd, bytes_);
-    sent_ += depth_;
     return replies_;
   }
-
-  [[nodiscard]] long sent() const { return sent_; }
 
 private:
   static constexpr int digits = 12;
@@ -48,21 +46,36 @@ private:
   std::size_t key_end_, request_bytes_;
   std::string bytes_;
   std::minstd_rand random_{std::random_device{}()};
-  long sent_ = 0;
+};
+
+/// One client's transactions on a key of its own.
+struct transactions {
+  int step = 0; ///< The round trip that comes next.
+
+  /// Returns how many replies will come.
+  int send(int fd, int value_bytes) {
+    const auto key = "watched:" + std::to_string(fd);
+    const std::array trips{"WATCH " + key, "GET " + key,
+                           "MULTI\r\nSET " + key + ' ' + std::string(value_bytes, 'x') + "\r\nEXEC"};
+    write_all(fd, trips.at(step) + "\r\n");
+    step = (step + 1) % 3;
+    return step == 0 ? 3 : 1;
+  }
 };
 
 struct client {
+  transactions watching;
   int missing = 0; ///< Replies.
   std::string input;
 
-  /// Values have no line ends, so each line ends a reply, unless it gives a value's length.
+  /// Values have no line ends, so each line ends a reply, unless it gives the length of a value or an array.
   void take(std::string_view bytes) {
     require(!bytes.empty(), "the server has closed a connection");
     input += bytes;
     std::size_t at = 0;
     for (auto end = input.find('\n'); end != input.npos; at = end + 1, end = input.find('\n', at)) {
       require(input[at] != '-', &input[at]);
-      if (input[at] != '$' || input[at + 1] == '-')
+      if ((input[at] != '$' && input[at] != '*') || input[at + 1] == '-')
         --missing;
     }
     input.erase(0, at);
@@ -72,9 +85,9 @@ struct client {
 } // namespace
 
 int main(int count, char** words) {
-  const auto* usage = "usage: closed_loop get|set|set-wait PORT CLIENTS DEPTH REQUESTS KEYS VALUE_BYTES";
+  const auto* usage = "usage: closed_loop get|set|set-wait|watch PORT CLIENTS DEPTH REQUESTS KEYS VALUE_BYTES";
   const std::string_view kind = count == 8 ? words[1] : "";
-  require(kind == "get" || kind == "set" || kind == "set-wait", usage);
+  require(kind == "get" || kind == "set" || kind == "set-wait" || kind == "watch", usage);
   std::array<int, 6> numbers{};
   for (std::size_t i = 0; i < numbers.size(); ++i)
     require((numbers[i] = std::atoi(words[i + 2])) > 0, usage);
@@ -85,9 +98,14 @@ int main(int count, char** words) {
   std::unordered_map<int, client> clients;
   for (int i = 0; i < connections; ++i)
     clients.try_emplace(sockets.watch(connect_to(port)));
+  long sent = 0;
+  const auto send_next = [&, count = kind == "watch" ? 1 : depth, bytes = value_bytes](int fd, client& from) {
+    sent += from.watching.step == 0 ? count : 0;
+    return kind == "watch" ? from.watching.send(fd, bytes) : load.send(fd);
+  };
   const auto began = std::chrono::steady_clock::now();
   for (auto& [fd, each] : clients)
-    each.missing = load.send(fd);
+    each.missing = send_next(fd, each);
   for (int busy = connections; busy > 0;) {
     const auto events = sockets.readable(30'000);
     require(!events.empty(), "no reply for 30 s");
@@ -97,11 +115,11 @@ int main(int count, char** words) {
       each.take(read_some(fd));
       if (each.missing > 0)
         continue;
-      if (load.sent() < requests)
-        each.missing = load.send(fd);
+      if (sent < requests || each.watching.step != 0)
+        each.missing = send_next(fd, each);
       else
         --busy;
     }
   }
-  std::printf("%f\n", load.sent() / std::chrono::duration<double>{std::chrono::steady_clock::now() - began}.count());
+  std::printf("%f\n", sent / std::chrono::duration<double>{std::chrono::steady_clock::now() - began}.count());
 }

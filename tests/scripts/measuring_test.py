@@ -15,7 +15,7 @@ from measuring import quiet  # noqa: E402
 from measuring.instructions import Counts, read_profile  # noqa: E402
 from measuring.loads import Speed, figure  # noqa: E402
 from measuring.servers import Etcd, Impossible  # noqa: E402
-from measuring.table import markdown, number  # noqa: E402
+from measuring.table import markdown, number, ratio  # noqa: E402
 
 
 def load(script):
@@ -35,6 +35,7 @@ class Options(unittest.TestCase):
         for script in ("compare", "growth"):
             for words, error in ((["--rounds", "0"], "--rounds wants a number from 1 on, not '0'"),
                                  (["--rounds", "two"], "--rounds wants a number from 1 on, not 'two'"),
+                                 (["--seconds", "0.0"], "--seconds wants a number "),
                                  (["--seconds"], "--seconds needs a value"),
                                  (["--rows", "nothing"], "--rows: 'nothing' is none of "),
                                  (["--dir", "/nowhere"], "--dir: '/nowhere' is no directory that can be written to"),
@@ -60,7 +61,7 @@ class Tables(unittest.TestCase):
     def test_a_bar_in_a_cell_stays_in_it(self):
         self.assertEqual(markdown(["a", "b", "c"], [["1|2", 3]]), "| a | b | c |\n|---|---|---|\n| 1\\|2 | 3 |  |")
 
-    def test_rows_have_medians_and_their_ratio_and_say_why_they_have_none(self):
+    def test_rows_have_means_and_their_ratio_and_say_why_they_have_none(self):
         compare = load("compare")
         asked = []
 
@@ -76,11 +77,12 @@ class Tables(unittest.TestCase):
             raise Impossible("nobody answers")
         rows = [compare.Row("good", "SET", "redis", lambda _: (ask, ask)),
                 compare.Row("bad", "GET", "redis", lambda _: (ask, fail))]
-        one, other = Server([100, 1, 300, 200]), Server([400, 800, 600])
+        one, other = Server([100, 400, 200, 1]), Server([300, 1200, 600])
         with contextlib.redirect_stderr(io.StringIO()):
             found = compare.measure(rows, {compare.TROUPE: one, compare.OTHER: other}, "", rounds=3, seconds=1)
-        self.assertEqual(asked, [one, other, one, other, one, one, other])  # By turns, and the failed row once.
-        self.assertEqual(compare.cells(rows[0], found[rows[0]]), ["SET", "redis", "200", "600", "0.33", "7", "7"])
+        self.assertEqual(asked, [one, other, other, one, one, other, one])  # By turns, and the failed row once.
+        self.assertEqual(compare.cells(rows[0], found[rows[0]]),
+                         ["SET", "redis", "200", "600", "0.33 (0.33 to 0.33)", "7", "7"])
         self.assertEqual(compare.cells(rows[1], found[rows[1]]), ["GET", "redis", "not measured: nobody answers"])
 
     def test_each_side_is_held_against_the_same_other_in_its_own_columns(self):
@@ -89,18 +91,22 @@ class Tables(unittest.TestCase):
         found = {compare.TROUPE: [Speed(300, 3, 0)], compare.OTHER: [Speed(400, 2, 0)], "previous": [Speed(100, 9, 0)],
                  compare.FLOOR: [Speed(800, 1, 0)], compare.WAITING: [Speed(200, 1, 0)]}
         self.assertEqual(compare.cells(row, found, releases)[2:],
-                         ["300", "400", "0.75", "3", "2", "", "", "", "100", "0.25", "9"])
+                         ["300", "400", "0.75", "3", "2", "", "", "", "", "100", "0.25", "9", "3.00"])
         table, = compare.yardsticks({row: found}, releases)
         self.assertIn("| SET, 1 client | 0.75 |  | 0.25 | 2.00 | 0.50 |", table)
 
     def test_a_ratio_is_that_of_the_printed_figures(self):
         compare = load("compare")
         found = {side: [Speed(rate, 1, 0) for rate in rates]
-                 for side, rates in ((compare.TROUPE, (100, 400, 500)), (compare.OTHER, (800, 200, 400)))}
-        self.assertEqual(compare.cells(compare.ROWS[0], found)[2:5], ["400", "400", "1.00"])
+                 for side, rates in ((compare.TROUPE, (200, 400, 800)), (compare.OTHER, (800, 200, 400)))}
+        self.assertEqual(compare.cells(compare.ROWS[0], found)[2:5], ["400", "400", "1.00 (0.05 to 19.70)"])
+
+    def test_many_rounds_show_a_small_gain(self):
+        self.assertEqual(ratio([105 * 1.15, 105 / 1.15] * 2, [100] * 4), "1.05 (0.81 to 1.36)")
+        self.assertEqual(ratio([105 * 1.15, 105 / 1.15] * 25, [100] * 50), "1.05 (1.01 to 1.09)")
 
     def test_a_release_has_columns_only_on_request(self):
-        for words, columns in (([], 7), (["--first-release"], 10), (["--previous-release", "--first-release"], 13)):
+        for words, columns in (([], 7), (["--first-release"], 11), (["--previous-release", "--first-release"], 15)):
             done = run("compare", "--rows", "set-1", *words, TROUPE_BUILD="/nowhere")
             self.assertEqual(done.stdout.splitlines()[1].count("---"), columns)
 
