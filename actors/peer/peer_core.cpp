@@ -134,7 +134,8 @@ void peer_core::handle(raft_event::stop event) {
 void peer_core::start_session() {
   using phase = session_start::phase;
   const bool was_unknown = session_start_.present() == phase::unknown;
-  session_start_.step(levels().in_force, state_.leader != nobody, peer_.now);
+  const bool is_loading = state_.snapshot && feed_.applied_index() < state_.snapshot->at.index;
+  session_start_.step(levels().in_force, state_.leader != nobody && !is_loading, peer_.now);
   if (!was_unknown || session_start_.present() == phase::unknown)
     return;
   for (auto& each : requests_.end_delay(session_start_.present() == phase::numbered)) {

@@ -4,6 +4,7 @@
 #include "app/cli/progress_line.hpp"
 #include "app/cli/promised_level.hpp"
 #include "app/commands/call.hpp"
+#include "app/commands/rdb/function_dump.hpp"
 #include "app/protocol/integer.hpp"
 #include "messages/memory_account.hpp"
 
@@ -75,7 +76,7 @@ void dry_run::add_functions(const std::vector<std::string>& libraries) {
                    to_string(at_).append(": ").append(about_functions)
                        + ", which need feature level 2; first run troupe upgrade finish --at " + to_string(at_)};
   for (const auto& each : libraries)
-    note_shape({"FUNCTION", "LOAD", "REPLACE", each});
+    note_shape({"FUNCTION", "RESTORE", commands::function_dump({each}), "REPLACE"});
 }
 
 void dry_run::note_shape(const words& command) {

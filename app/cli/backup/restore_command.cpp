@@ -10,6 +10,7 @@
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
 #include "app/cli/stop_signals.hpp"
+#include "app/commands/rdb/function_dump.hpp"
 #include "app/kv/cluster_settings.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/protocol/slots.hpp"
@@ -329,7 +330,8 @@ private:
   /// They go first, since only the leader can tell whether their code loads.
   void write_functions() {
     for (const auto& each : libraries_) {
-      require_done(client_.ask({"FUNCTION", "LOAD", "REPLACE", each}), std::string{about_functions});
+      require_done(client_.ask({"FUNCTION", "RESTORE", commands::function_dump({each}), "REPLACE"}),
+                   std::string{about_functions});
       has_begun_ = true;
     }
   }

@@ -5,6 +5,7 @@
 #include "app/cli/backup/key_commands.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
+#include "app/commands/rdb/function_dump.hpp"
 #include "app/connection/dispatch.hpp"
 #include "app/scripts/lua_engine.hpp"
 #include "app/store/execute.hpp"
@@ -87,7 +88,8 @@ private:
     std::string request;
     commands::append_request(request, users::default_user);
     kv::append_opcode(request, kv::opcode::call);
-    commands::append_call(request, {}, std::vector<std::string_view>{"FUNCTION", "LOAD", code});
+    commands::append_call(request, {},
+                          std::vector<std::string_view>{"FUNCTION", "RESTORE", commands::function_dump({code})});
     const command entry{mark.at.index.next(), mark.at.term, mark.time, 0, request};
     const evaluation_limits limits{std::chrono::seconds{10}, kv::script_catalog::most_bytes};
     apply(store.fork()->evaluate(entry, limits).content, "a library of functions (--keys-only leaves them out)");

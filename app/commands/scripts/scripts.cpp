@@ -2,6 +2,7 @@
 #include "app/commands/call.hpp"
 #include "app/commands/glob.hpp"
 #include "app/commands/rdb/dump_values.hpp"
+#include "app/commands/rdb/function_dump.hpp"
 #include "app/commands/rdb/rdb_marks.hpp"
 #include "app/commands/scripts/function_statistics.hpp"
 #include "app/commands/scripts/script_runner.hpp"
@@ -108,14 +109,12 @@ void list_libraries(call& c) {
 }
 
 void dump_libraries(call& c) {
-  std::string payload;
-  for (const auto& each : c.all.scripts().libraries()) {
-    payload += static_cast<char>(rdb_mark::functions);
-    dump::append_string(payload, each.code);
-  }
-  dump::append_number(payload, dump::payload_version, 2);
-  dump::append_number(payload, dump::checksum(payload), 8);
-  c.reply.bulk(payload);
+  const auto& libraries = c.all.scripts().libraries();
+  std::vector<std::string_view> codes;
+  codes.reserve(libraries.size());
+  for (const auto& each : libraries)
+    codes.emplace_back(each.code);
+  c.reply.bulk(function_dump(codes));
 }
 
 void function_statistics(call& c) {
