@@ -24,7 +24,7 @@ set(actors
     shards/replica_keeper.cpp
     founding/founder.cpp)
 
-file(GLOB cores CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */*.cpp *.cpp)
+file(GLOB_RECURSE cores CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cpp)
 file(GLOB client CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} client/*.cpp)
 list(REMOVE_ITEM cores ${actors} ${client})
 add_library(troupe_cores STATIC ${cores})

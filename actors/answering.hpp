@@ -2,7 +2,7 @@
 /// How actors send what their cores return.
 #pragma once
 
-#include "actors/message_log.hpp"
+#include "actors/peer/message_log.hpp"
 #include "messages/protocol.hpp"
 
 namespace troupe {

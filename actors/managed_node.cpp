@@ -1,5 +1,5 @@
 // The managed interface: a running node with a port, and, unless it is given one, an actor system of its own.
-#include "actors/members/tickets.hpp"
+#include "actors/link/tickets.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/peer/validate.hpp"
 #include "actors/port/courier.hpp"

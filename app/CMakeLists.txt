@@ -3,8 +3,8 @@
 set(actors server/gateway.cpp server/socket_gateway.cpp server/node_stores.cpp server/replica_relay.cpp
            health/health_actor.cpp http/embedded.cpp server/socket_actor.cpp
            cli/node_command.cpp cli/sim/clients_of.cpp cli/sim/sim_command.cpp
-           cli/sim/scenario_command.cpp cli/sim/bench.cpp cli/sim/served/served_workload.cpp
-           cli/sim/served/redis_connections.cpp cli/sim/served/simulated_nodes.cpp
+           cli/sim/scenario_command.cpp cli/sim/bench.cpp workloads/served/served_workload.cpp
+           workloads/served/redis_connections.cpp workloads/served/simulated_nodes.cpp
            cli/play/narrator.cpp cli/play/recorder.cpp cli/play/session.cpp cli/play/play_command.cpp)
 set(program cli/main.cpp cli/large_buffers.cpp)
 # The command line.
@@ -19,7 +19,7 @@ function(troupe_plain_app_target target)
 endfunction()
 
 # From the bottom up. cmake/check_layers.cmake reads this list, and holds includes to it.
-set(folders protocol health http kv users commands store node scripts admin connection server cli)
+set(folders protocol health http kv users commands store node scripts admin connection server workloads cli)
 if(NOT TROUPE_PROGRAM)
   set(folders health http) # For troupe::http.
 endif()
@@ -56,6 +56,8 @@ set_target_properties(troupe_app_tools PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 # Who links one file of a folder links all of them, and so needs what any of them needs.
 target_link_libraries(troupe_app_cli PUBLIC troupe_client PRIVATE troupe_app_tools INTERFACE $<LINK_ONLY:troupe_stage>)
 troupe_unity_by_folder(troupe_app_cli)
+target_link_libraries(troupe_app_workloads PUBLIC troupe_client INTERFACE $<LINK_ONLY:troupe_stage>)
+troupe_unity_by_folder(troupe_app_workloads)
 
 include(cli/play/embed.cmake)
 troupe_embed_lessons(${CMAKE_CURRENT_BINARY_DIR}/lessons.cpp)

@@ -64,3 +64,11 @@ expect("app/cli:1: no README.md")
 build_house()
 file(WRITE ${house}/actors/peer/vote.hpp "\nstd::shared_mutex lock;\n")
 expect("actors/peer/vote.hpp:2: std::shared_mutex: use messages")
+
+build_house()
+file(WRITE ${house}/actors/loop/timers.hpp "#include \"actors/peer/vote.hpp\"\n")
+expect("actors/loop/timers.hpp:1: includes upward: actors/peer/vote.hpp")
+
+build_house()
+file(WRITE ${house}/actors/attic/box.hpp "\n")
+expect("actors/attic/box.hpp:1: it has no place in the list")

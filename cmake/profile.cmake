@@ -15,7 +15,7 @@ else()
   message(FATAL_ERROR "TROUPE_PROFILE is '${TROUPE_PROFILE}'; it must be generate, use or empty")
 endif()
 
-foreach(part client stage app_cli)
+foreach(part client stage app_workloads app_cli)
   troupe_cold(troupe_${part})
 endforeach()
 

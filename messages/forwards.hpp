@@ -20,7 +20,7 @@ namespace forwarded {
 
 /// No entry. A link makes it up while a large message comes in, so it never travels.
 struct keep_alive {};
-/// One entry for `status_group`: a frame of actors/shards/status_exchange.hpp.
+/// One entry for `status_group`: a frame of actors/shards/routing/status_exchange.hpp.
 struct shard_status {
   std::string_view frame;
 };

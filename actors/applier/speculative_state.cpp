@@ -1,4 +1,4 @@
-#include "actors/applier/tip.hpp"
+#include "actors/applier/speculative_state.hpp"
 
 #include "actors/applier/timers.hpp"
 #include "messages/allocation_meter.hpp"

@@ -2,7 +2,7 @@
 /// When a leader counts as dead, and when a follower runs for its place: sooner than an election timeout says.
 #pragma once
 
-#include "actors/link/sighting.hpp"
+#include "messages/sighting.hpp"
 #include "messages/mutant.hpp"
 #include "troupe/types.hpp"
 

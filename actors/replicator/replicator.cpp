@@ -1,6 +1,6 @@
 #include "actors/replicator/replicator.hpp"
 
-#include "actors/message_log.hpp"
+#include "actors/peer/message_log.hpp"
 #include "actors/replicator/progress.hpp"
 
 namespace troupe {

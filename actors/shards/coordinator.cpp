@@ -1,6 +1,6 @@
 #include "actors/shards/coordinator.hpp"
 
-#include "actors/shards/shared_disk.hpp"
+#include "actors/shards/group/shared_disk.hpp"
 #include "messages/forwards.hpp"
 #include "messages/single_entry.hpp"
 #include "messages/text.hpp"

@@ -2,16 +2,16 @@
 /// All decisions of a sharded node beside Raft's: it connects router, movers, placer and the other nodes' reports.
 #pragma once
 
-#include "actors/link/sighting.hpp"
-#include "actors/shards/cluster_picture.hpp"
-#include "actors/shards/host.hpp"
-#include "actors/shards/lag_watch.hpp"
-#include "actors/shards/leader_choice.hpp"
-#include "actors/shards/move_driver.hpp"
-#include "actors/shards/placement_rules.hpp"
-#include "actors/shards/placer.hpp"
-#include "actors/shards/relay_routes.hpp"
-#include "actors/shards/repair_driver.hpp"
+#include "messages/sighting.hpp"
+#include "actors/shards/routing/cluster_picture.hpp"
+#include "actors/shards/group/host.hpp"
+#include "actors/shards/group/lag_watch.hpp"
+#include "actors/shards/routing/leader_choice.hpp"
+#include "actors/shards/migration/move_driver.hpp"
+#include "actors/shards/map/placement_rules.hpp"
+#include "actors/shards/map/placer.hpp"
+#include "actors/shards/routing/relay_routes.hpp"
+#include "actors/shards/recovery/repair_driver.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/long_answers.hpp"
 

@@ -2,7 +2,7 @@
 /// The one thing that a connection waits for before it runs its next command.
 #pragma once
 
-#include "actors/members/tickets.hpp"
+#include "actors/link/tickets.hpp"
 #include "app/health/status.hpp"
 #include "app/protocol/slots.hpp"
 #include "app/store/waiting_calls.hpp"

@@ -3,9 +3,9 @@
 #pragma once
 
 #include "actors/port/request_batcher.hpp"
-#include "actors/shards/routed.hpp"
-#include "actors/shards/shard_view.hpp"
-#include "actors/shards/wait_budget.hpp"
+#include "actors/shards/routing/routed.hpp"
+#include "actors/shards/map/shard_view.hpp"
+#include "actors/shards/routing/wait_budget.hpp"
 #include "app/protocol/slots.hpp"
 
 #include <array>

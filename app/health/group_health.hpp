@@ -2,7 +2,7 @@
 /// Whether data groups serve, and why not. Status, metrics and refusals all rest on it.
 #pragma once
 
-#include "actors/shards/shard_view.hpp"
+#include "actors/shards/map/shard_view.hpp"
 #include "app/health/diagnosis.hpp"
 
 namespace troupe::resp {

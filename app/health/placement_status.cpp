@@ -1,6 +1,6 @@
 #include "app/health/placement_status.hpp"
 
-#include "actors/shards/planner.hpp"
+#include "actors/shards/map/planner.hpp"
 #include "messages/text.hpp"
 
 #include <nlohmann/json.hpp>

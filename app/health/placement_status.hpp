@@ -2,7 +2,7 @@
 /// What the operator learns of zones, repairs and a planned rebalance.
 #pragma once
 
-#include "actors/shards/shard_view.hpp"
+#include "actors/shards/map/shard_view.hpp"
 #include "app/health/diagnosis.hpp"
 
 #include <nlohmann/json_fwd.hpp>

@@ -1,7 +1,7 @@
 #include "app/health/shard_status.hpp"
 
-#include "actors/shards/placement_rules.hpp"
-#include "actors/shards/repair_entries.hpp"
+#include "actors/shards/map/placement_rules.hpp"
+#include "actors/shards/map/repair_entries.hpp"
 #include "app/health/group_health.hpp"
 #include "app/health/placement_status.hpp"
 #include "messages/text.hpp"

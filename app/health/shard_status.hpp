@@ -2,7 +2,7 @@
 /// Groups and moves, as `TROUPE STATUS` shows them.
 #pragma once
 
-#include "actors/shards/shard_view.hpp"
+#include "actors/shards/map/shard_view.hpp"
 #include "app/health/diagnosis.hpp"
 #include "messages/membership.hpp"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/link/traffic.hpp"
-#include "actors/shards/shard_view.hpp"
+#include "actors/shards/map/shard_view.hpp"
 #include "app/health/memory_holders.hpp"
 #include "app/health/memory_report.hpp"
 #include "troupe/client_messages.hpp"

@@ -2,8 +2,8 @@
 /// What a command wants done beyond its own connection.
 #pragma once
 
-#include "actors/members/tickets.hpp"
-#include "actors/shards/shard_view.hpp"
+#include "actors/link/tickets.hpp"
+#include "actors/shards/map/shard_view.hpp"
 #include "troupe/shared_bytes.hpp"
 #include "troupe/types.hpp"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/link/announcement.hpp"
-#include "actors/shards/shard_view.hpp"
+#include "actors/shards/map/shard_view.hpp"
 #include "app/protocol/slots.hpp"
 
 #include <array>

@@ -1,6 +1,6 @@
 #include "app/server/memory_watch.hpp"
 
-#include "actors/shards/cluster_picture.hpp"
+#include "actors/shards/routing/cluster_picture.hpp"
 #include "app/commands/call.hpp"
 #include "app/health/group_health.hpp"
 #include "app/node/memory_plan.hpp"

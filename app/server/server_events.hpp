@@ -2,10 +2,10 @@
 /// What goes into `server::step` beside the peer's messages, and what comes out.
 #pragma once
 
-#include "actors/members/tickets.hpp"
+#include "actors/link/tickets.hpp"
 #include "actors/port/request_batcher.hpp"
-#include "actors/shards/routed.hpp"
-#include "actors/shards/shard_view.hpp"
+#include "actors/shards/routing/routed.hpp"
+#include "actors/shards/map/shard_view.hpp"
 #include "app/health/memory_report.hpp"
 #include "app/node/client_state.hpp"
 #include "app/node/memory_guard.hpp"

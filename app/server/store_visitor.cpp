@@ -1,6 +1,6 @@
 #include "app/server/store_visitor.hpp"
 
-#include "actors/shards/host.hpp"
+#include "actors/shards/group/host.hpp"
 #include "app/health/memory_holders.hpp"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // Lists, sets, sorted sets and hashes of the model. See data_model.hpp.
-#include "app/cli/sim/data_step.hpp"
+#include "app/workloads/data_step.hpp"
 
 #include <array>
 

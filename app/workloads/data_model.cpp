@@ -1,6 +1,6 @@
-#include "app/cli/sim/data_model.hpp"
+#include "app/workloads/data_model.hpp"
 
-#include "app/cli/sim/data_step.hpp"
+#include "app/workloads/data_step.hpp"
 #include "troupe/assert.hpp"
 
 #include <array>

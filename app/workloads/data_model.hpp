@@ -3,7 +3,7 @@
 /// code. tests/app holds the two against each other.
 #pragma once
 
-#include "app/cli/sim/data_state.hpp"
+#include "app/workloads/data_state.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -1,4 +1,4 @@
-#include "app/cli/sim/data_oracle.hpp"
+#include "app/workloads/data_oracle.hpp"
 
 #include "app/store/execute.hpp"
 

@@ -2,7 +2,7 @@
 /// Is every answer about keys of any type the one that the committed log gives, its times included?
 #pragma once
 
-#include "app/cli/sim/data_request.hpp"
+#include "app/workloads/data_request.hpp"
 
 #include <cstddef>
 #include <cstdint>

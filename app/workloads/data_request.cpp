@@ -1,4 +1,4 @@
-#include "app/cli/sim/data_request.hpp"
+#include "app/workloads/data_request.hpp"
 
 #include "app/kv/command.hpp"
 #include "app/store/execute.hpp"

@@ -2,7 +2,7 @@
 /// What clients of the whole data model ask for, and how it looks to the state machine.
 #pragma once
 
-#include "app/cli/sim/data_model.hpp"
+#include "app/workloads/data_model.hpp"
 #include "troupe/dice.hpp"
 #include "troupe/types.hpp"
 

@@ -1,4 +1,4 @@
-#include "app/cli/sim/data_search.hpp"
+#include "app/workloads/data_search.hpp"
 
 #include "stage/checkers/linearizability.hpp"
 

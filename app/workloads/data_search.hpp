@@ -3,7 +3,7 @@
 /// what time it was.
 #pragma once
 
-#include "app/cli/sim/data_request.hpp"
+#include "app/workloads/data_request.hpp"
 #include "stage/checkers/history.hpp"
 
 #include <cstddef>

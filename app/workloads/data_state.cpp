@@ -1,4 +1,4 @@
-#include "app/cli/sim/data_state.hpp"
+#include "app/workloads/data_state.hpp"
 
 #include <algorithm>
 #include <array>

@@ -2,7 +2,7 @@
 /// What the commands of the model (data_model.hpp) are written in.
 #pragma once
 
-#include "app/cli/sim/data_model.hpp"
+#include "app/workloads/data_model.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -1,7 +1,7 @@
-#include "app/cli/sim/data_workload.hpp"
+#include "app/workloads/data_workload.hpp"
 
-#include "app/cli/sim/data_oracle.hpp"
-#include "app/cli/sim/data_search.hpp"
+#include "app/workloads/data_oracle.hpp"
+#include "app/workloads/data_search.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/store.hpp"
 #include "stage/cluster/client_time.hpp"

@@ -7,7 +7,7 @@
 /// is cut.
 #pragma once
 
-#include "actors/link/sighting.hpp"
+#include "messages/sighting.hpp"
 #include "stage/network/packet_network.hpp"
 
 #include <cstdint>

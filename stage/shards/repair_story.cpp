@@ -1,6 +1,6 @@
 #include "stage/shards/repair_story.hpp"
 
-#include "actors/shards/repair_rules.hpp"
+#include "actors/shards/recovery/repair_rules.hpp"
 #include "messages/text.hpp"
 #include "stage/shards/lab_workload.hpp"
 

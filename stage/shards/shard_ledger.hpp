@@ -3,7 +3,7 @@
 /// `operation_ledger` checks their answers.
 #pragma once
 
-#include "actors/shards/host.hpp"
+#include "actors/shards/group/host.hpp"
 #include "stage/cluster/client_surroundings.hpp"
 #include "stage/engine/verdict.hpp"
 

@@ -1,6 +1,6 @@
 #include "stage/shards/shard_operator.hpp"
 
-#include "actors/shards/controller.hpp"
+#include "actors/shards/map/controller.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/world.hpp"
 

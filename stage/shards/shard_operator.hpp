@@ -2,7 +2,7 @@
 /// The operator who moves shards at random, and the faults that follow the steps of a move.
 #pragma once
 
-#include "actors/shards/operations.hpp"
+#include "actors/shards/group/operations.hpp"
 #include "troupe/shard_map.hpp"
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 #include "stage/shards/shard_watch.hpp"
 
-#include "actors/shards/root_machine.hpp"
+#include "actors/shards/group/root_machine.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/node_workload.hpp"
 #include "stage/cluster/world.hpp"

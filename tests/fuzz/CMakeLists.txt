@@ -5,18 +5,19 @@ find_package(fmt REQUIRED)
 set(coverage -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
 file(GLOB looked_at CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PROJECT_SOURCE_DIR}/persistence/*.cpp)
 file(GLOB_RECURSE server CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/app/*.cpp)
-list(FILTER server EXCLUDE REGEX "^${PROJECT_SOURCE_DIR}/app/(cli/|http/|server/|health/health_actor)")
-file(GLOB shards CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/shards/*.cpp)
+list(FILTER server EXCLUDE REGEX "^${PROJECT_SOURCE_DIR}/app/(cli/|workloads/|http/|server/|health/health_actor)")
+file(GLOB_RECURSE shards CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/shards/*.cpp)
 list(FILTER shards EXCLUDE REGEX "(shard_actor|replica_keeper).cpp$")
 add_library(troupe_looked_at STATIC ${looked_at} ${server} ${shards} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/hello.cpp ${PROJECT_SOURCE_DIR}/actors/port/request_batcher.cpp
             ${PROJECT_SOURCE_DIR}/actors/tls/secrets.cpp ${PROJECT_SOURCE_DIR}/actors/members/change.cpp
-            ${PROJECT_SOURCE_DIR}/actors/link/endpoint.cpp ${PROJECT_SOURCE_DIR}/actors/requests/lane.cpp
+            ${PROJECT_SOURCE_DIR}/actors/link/endpoint.cpp
             ${PROJECT_SOURCE_DIR}/actors/client/resp_reply_reader.cpp ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp)
 target_include_directories(troupe_looked_at PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
 target_compile_options(troupe_looked_at PUBLIC ${coverage})
 target_link_libraries(troupe_looked_at PUBLIC ISAL::isal OpenSSL::SSL LUA51::lua fmt::fmt)
 troupe_unity_by_folder(troupe_looked_at)
+troupe_unit(troupe_looked_at shards "/actors/shards/")
 
 # troupe_fuzz(name [option...]): libFuzzer's options. A length that is believed shows as one allocation beyond
 # -malloc_limit_mb; the frame parser may reserve 2 MiB.

@@ -1,6 +1,6 @@
 // Nodes exchange their reports of data groups over links that a test may cut, and each node's status is read.
 // Nothing relays the reports.
-#include "actors/shards/cluster_picture.hpp"
+#include "actors/shards/routing/cluster_picture.hpp"
 #include "app/health/group_health.hpp"
 #include "app/health/placement_status.hpp"
 #include "app/health/shard_status.hpp"

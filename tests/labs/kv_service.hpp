@@ -2,7 +2,7 @@
 /// The course's key/value harness on virtual time. Servers are counted from 0; server i is peer i + 1.
 #pragma once
 
-#include "app/cli/sim/served/simulated_nodes.hpp"
+#include "app/workloads/served/simulated_nodes.hpp"
 #include "stage/checkers/history.hpp"
 #include "stage/checkers/register_model.hpp"
 #include "stage/cluster/node.hpp"

@@ -1,5 +1,5 @@
 // Program versions, layouts, exceptions and monitors.
-#include "actors/shards/transfer.hpp"
+#include "actors/shards/group/transfer.hpp"
 #include "messages/monitor_commands.hpp"
 #include "tests/library/jobs.hpp"
 #include "tests/library/nodes.hpp"

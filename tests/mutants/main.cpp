@@ -3,7 +3,7 @@
 // Each mutant gets a process of its own: some are found by an assertion, which ends it, some make it hang.
 #include "actors/logging.hpp"
 #include "app/cli/sim/clients_of.hpp"
-#include "app/cli/sim/served/served_workload.hpp"
+#include "app/workloads/served/served_workload.hpp"
 #include "messages/mutant.hpp"
 #include "stage/scenario/scenario.hpp"
 #include "stage/shards/healing_story.hpp"

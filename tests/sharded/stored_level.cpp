@@ -1,6 +1,6 @@
 #include "tests/sharded/stored_level.hpp"
 
-#include "actors/shards/host.hpp"
+#include "actors/shards/group/host.hpp"
 #include "app/cli/recover/examination.hpp"
 #include "app/cli/recover/log_source.hpp"
 #include "app/protocol/slots.hpp"

@@ -1,8 +1,8 @@
 // Two hosts and a mover, without actors: a shard's feature level, and a copy that another thread builds.
 #include "actors/applier/applier_core.hpp"
-#include "actors/shards/host.hpp"
-#include "actors/shards/mover.hpp"
-#include "actors/shards/router.hpp"
+#include "actors/shards/group/host.hpp"
+#include "actors/shards/migration/mover.hpp"
+#include "actors/shards/routing/router.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // The replies that a data group keeps: their bound, and the reads whose replies it does not keep.
-#include "actors/shards/host.hpp"
+#include "actors/shards/group/host.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // What `troupe recover` takes from the logs that are left behind random moves and crashes.
-#include "actors/shards/newest_copies.hpp"
+#include "actors/shards/recovery/newest_copies.hpp"
 #include "tests/shards/plain_group.hpp"
 
 #include <doctest/doctest.h>

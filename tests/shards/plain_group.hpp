@@ -2,7 +2,7 @@
 /// A data group with one shard, without Raft or actors. The test sends the steps of a move.
 #pragma once
 
-#include "actors/shards/host.hpp"
+#include "actors/shards/group/host.hpp"
 
 #include <functional>
 #include <memory>

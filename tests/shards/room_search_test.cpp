@@ -1,4 +1,4 @@
-#include "actors/shards/placer.hpp"
+#include "actors/shards/map/placer.hpp"
 #include "stage/shards/placement_checker.hpp"
 #include "tests/support/seeds.hpp"
 #include "troupe/dice.hpp"

@@ -1,6 +1,6 @@
-#include "actors/shards/wait_budget.hpp"
+#include "actors/shards/routing/wait_budget.hpp"
 
-#include "actors/shards/router.hpp"
+#include "actors/shards/routing/router.hpp"
 
 #include <doctest/doctest.h>
 

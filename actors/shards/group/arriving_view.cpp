@@ -1,6 +1,6 @@
-#include "actors/shards/arriving_view.hpp"
+#include "actors/shards/group/arriving_view.hpp"
 
-#include "actors/shards/sections.hpp"
+#include "actors/shards/group/sections.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "actors/shards/host.hpp"
+#include "actors/shards/group/host.hpp"
 
 #include "messages/allocation_meter.hpp"
 #include "messages/mutant.hpp"

@@ -1,6 +1,6 @@
-#include "actors/shards/hosted_shard.hpp"
+#include "actors/shards/group/hosted_shard.hpp"
 
-#include "actors/shards/planner.hpp"
+#include "actors/shards/map/planner.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/mutant.hpp"
 

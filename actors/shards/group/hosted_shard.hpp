@@ -2,9 +2,9 @@
 /// One shard in one data group: its state machine, and where the group stands in its latest move.
 #pragma once
 
-#include "actors/shards/arriving_view.hpp"
-#include "actors/shards/sections.hpp"
-#include "actors/shards/transfer.hpp"
+#include "actors/shards/group/arriving_view.hpp"
+#include "actors/shards/group/sections.hpp"
+#include "actors/shards/group/transfer.hpp"
 #include "messages/memory_account.hpp"
 #include "messages/program_version.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/shards/leadership.hpp"
+#include "actors/shards/group/leadership.hpp"
 
 #include <algorithm>
 

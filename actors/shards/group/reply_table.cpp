@@ -1,4 +1,4 @@
-#include "actors/shards/reply_table.hpp"
+#include "actors/shards/group/reply_table.hpp"
 
 #include "troupe/entry.hpp"
 

@@ -2,7 +2,7 @@
 /// A data group's sessions: each node's next command number, and the replies that it may still lack.
 #pragma once
 
-#include "actors/shards/operations.hpp"
+#include "actors/shards/group/operations.hpp"
 
 #include <chrono>
 #include <deque>

@@ -1,6 +1,6 @@
-#include "actors/shards/root_machine.hpp"
+#include "actors/shards/group/root_machine.hpp"
 
-#include "actors/shards/sections.hpp"
+#include "actors/shards/group/sections.hpp"
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 /// The state machine of a sharded cluster's group 0: the controller beside the program's own machine.
 #pragma once
 
-#include "actors/shards/controller.hpp"
+#include "actors/shards/map/controller.hpp"
 #include "messages/machine_visit.hpp"
 #include "troupe/state_machine.hpp"
 

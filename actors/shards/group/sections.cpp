@@ -1,4 +1,4 @@
-#include "actors/shards/sections.hpp"
+#include "actors/shards/group/sections.hpp"
 
 #include "messages/wire.hpp"
 

@@ -1,6 +1,6 @@
-#include "actors/shards/transfer.hpp"
+#include "actors/shards/group/transfer.hpp"
 
-#include "actors/shards/sections.hpp"
+#include "actors/shards/group/sections.hpp"
 #include "messages/feature_level.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 /// The two ends of a shard on its way. Neither is replicated state.
 #pragma once
 
-#include "actors/shards/operations.hpp"
+#include "actors/shards/group/operations.hpp"
 #include "messages/memory_account.hpp"
 #include "messages/program_version.hpp"
 #include "troupe/shards.hpp"

@@ -1,6 +1,6 @@
-#include "actors/shards/room_search.hpp"
+#include "actors/shards/map/capacity_search.hpp"
 
-#include "actors/shards/plan_draft.hpp"
+#include "actors/shards/map/plan_draft.hpp"
 #include "messages/membership.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 /// Searches for moves of any shards after which all have their copies. It serves where `plan_successors` lacks room.
 #pragma once
 
-#include "actors/shards/planner.hpp"
+#include "actors/shards/map/planner.hpp"
 
 namespace troupe::sharding {
 

@@ -1,4 +1,4 @@
-#include "actors/shards/controller.hpp"
+#include "actors/shards/map/controller.hpp"
 
 #include "messages/text.hpp"
 

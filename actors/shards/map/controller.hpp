@@ -2,7 +2,7 @@
 /// The shard controller (lab 4A): replicated state in group 0 that says where shards are wanted, and opens their moves.
 #pragma once
 
-#include "actors/shards/repair_entries.hpp"
+#include "actors/shards/map/repair_entries.hpp"
 #include "messages/shard_map.hpp"
 
 #include <deque>

@@ -1,4 +1,4 @@
-#include "actors/shards/placement_rules.hpp"
+#include "actors/shards/map/placement_rules.hpp"
 
 #include "messages/text.hpp"
 

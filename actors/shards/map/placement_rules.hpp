@@ -2,8 +2,8 @@
 /// Checks an operator's changes of shards and members, and makes the controller's command of them.
 #pragma once
 
-#include "actors/shards/planner.hpp"
-#include "actors/shards/shard_view.hpp"
+#include "actors/shards/map/planner.hpp"
+#include "actors/shards/map/shard_view.hpp"
 #include "messages/membership.hpp"
 #include "troupe/shards.hpp"
 

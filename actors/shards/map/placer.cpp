@@ -1,6 +1,6 @@
-#include "actors/shards/placer.hpp"
+#include "actors/shards/map/placer.hpp"
 
-#include "actors/shards/placement_rules.hpp"
+#include "actors/shards/map/placement_rules.hpp"
 #include "messages/mutant.hpp"
 #include "messages/text.hpp"
 

@@ -2,8 +2,8 @@
 /// The changes that group 0's leader makes by itself: it founds the groups, repairs them, and deletes replaced ones.
 #pragma once
 
-#include "actors/shards/room_search.hpp"
-#include "actors/shards/shard_view.hpp"
+#include "actors/shards/map/capacity_search.hpp"
+#include "actors/shards/map/shard_view.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/membership.hpp"
 #include "troupe/shards.hpp"

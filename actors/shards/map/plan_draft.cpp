@@ -1,4 +1,4 @@
-#include "actors/shards/plan_draft.hpp"
+#include "actors/shards/map/plan_draft.hpp"
 
 #include <algorithm>
 #include <numeric>

@@ -2,7 +2,7 @@
 /// A plan while the planner works on it.
 #pragma once
 
-#include "actors/shards/planner.hpp"
+#include "actors/shards/map/planner.hpp"
 
 namespace troupe::sharding {
 

@@ -1,6 +1,6 @@
-#include "actors/shards/planner.hpp"
+#include "actors/shards/map/planner.hpp"
 
-#include "actors/shards/plan_draft.hpp"
+#include "actors/shards/map/plan_draft.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>

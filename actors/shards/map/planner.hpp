@@ -2,7 +2,7 @@
 /// Chooses the groups' members, and each shard's group. The controller applies the result, and knows none of the rules.
 #pragma once
 
-#include "actors/shards/controller.hpp"
+#include "actors/shards/map/controller.hpp"
 
 #include <limits>
 

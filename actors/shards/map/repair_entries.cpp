@@ -1,4 +1,4 @@
-#include "actors/shards/repair_entries.hpp"
+#include "actors/shards/map/repair_entries.hpp"
 
 #include <algorithm>
 

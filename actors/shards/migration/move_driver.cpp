@@ -1,6 +1,6 @@
-#include "actors/shards/move_driver.hpp"
+#include "actors/shards/migration/move_driver.hpp"
 
-#include "actors/shards/controller.hpp"
+#include "actors/shards/map/controller.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>

@@ -1,8 +1,8 @@
-#include "actors/shards/mover.hpp"
+#include "actors/shards/migration/mover.hpp"
 
 #include "actors/log_quotes.hpp"
-#include "actors/shards/controller.hpp"
-#include "actors/shards/shard_view.hpp"
+#include "actors/shards/map/controller.hpp"
+#include "actors/shards/map/shard_view.hpp"
 #include "messages/mutant.hpp"
 #include "messages/text.hpp"
 

@@ -3,8 +3,8 @@
 /// Behind `release` it also runs at the source's other replicas.
 #pragma once
 
-#include "actors/shards/operations.hpp"
-#include "actors/shards/pace.hpp"
+#include "actors/shards/group/operations.hpp"
+#include "actors/shards/routing/pace.hpp"
 #include "troupe/raft_messages.hpp"
 
 #include <utility>

@@ -1,4 +1,4 @@
-#include "actors/shards/newest_copies.hpp"
+#include "actors/shards/recovery/newest_copies.hpp"
 
 #include <algorithm>
 

@@ -10,7 +10,7 @@
 /// So the newest copy is that of the highest move, and within one move that of the latest step.
 #pragma once
 
-#include "actors/shards/host.hpp"
+#include "actors/shards/group/host.hpp"
 
 #include <compare>
 #include <vector>

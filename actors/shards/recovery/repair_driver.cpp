@@ -1,4 +1,4 @@
-#include "actors/shards/repair_driver.hpp"
+#include "actors/shards/recovery/repair_driver.hpp"
 
 #include "messages/mutant.hpp"
 

@@ -2,9 +2,9 @@
 /// A node's part in repairs. It follows the shard map alone, so a repair goes on through any crash.
 #pragma once
 
-#include "actors/shards/repair_rules.hpp"
-#include "actors/shards/routed.hpp"
-#include "actors/shards/salvager.hpp"
+#include "actors/shards/recovery/repair_rules.hpp"
+#include "actors/shards/routing/routed.hpp"
+#include "actors/shards/recovery/salvager.hpp"
 
 namespace troupe::sharding {
 

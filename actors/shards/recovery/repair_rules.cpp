@@ -1,4 +1,4 @@
-#include "actors/shards/repair_rules.hpp"
+#include "actors/shards/recovery/repair_rules.hpp"
 
 #include "actors/peer/quorum.hpp"
 #include "messages/mutant.hpp"

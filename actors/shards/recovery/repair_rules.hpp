@@ -2,8 +2,8 @@
 /// Whether a group may be given up, what that costs, and which replica survives it.
 #pragma once
 
-#include "actors/shards/repair_entries.hpp"
-#include "actors/shards/status_exchange.hpp"
+#include "actors/shards/map/repair_entries.hpp"
+#include "actors/shards/routing/status_exchange.hpp"
 #include "messages/membership.hpp"
 
 #include <chrono>

@@ -1,7 +1,7 @@
-#include "actors/shards/salvager.hpp"
+#include "actors/shards/recovery/salvager.hpp"
 
 #include "actors/log_quotes.hpp"
-#include "actors/shards/controller.hpp"
+#include "actors/shards/map/controller.hpp"
 #include "messages/mutant.hpp"
 #include "messages/text.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/shards/cluster_picture.hpp"
+#include "actors/shards/routing/cluster_picture.hpp"
 
 #include "messages/mutant.hpp"
 #include "messages/text.hpp"

@@ -2,10 +2,10 @@
 /// What a node makes of all nodes' reports, its own included.
 #pragma once
 
-#include "actors/shards/planner.hpp"
-#include "actors/shards/router.hpp"
-#include "actors/shards/shard_view.hpp"
-#include "actors/shards/status_exchange.hpp"
+#include "actors/shards/map/planner.hpp"
+#include "actors/shards/routing/router.hpp"
+#include "actors/shards/map/shard_view.hpp"
+#include "actors/shards/routing/status_exchange.hpp"
 #include "messages/membership.hpp"
 
 namespace troupe::sharding {

@@ -1,4 +1,4 @@
-#include "actors/requests/lane.hpp"
+#include "actors/shards/routing/group_session.hpp"
 
 #include <algorithm>
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/requests/retry_rule.hpp"
-#include "actors/shards/routed.hpp"
+#include "actors/shards/routing/routed.hpp"
 #include "troupe/peer_options.hpp"
 
 #include <deque>

@@ -1,4 +1,4 @@
-#include "actors/shards/leader_choice.hpp"
+#include "actors/shards/routing/leader_choice.hpp"
 
 namespace troupe::sharding {
 

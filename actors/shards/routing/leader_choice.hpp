@@ -2,9 +2,9 @@
 /// Decides who leads: preferred leaders, handovers, and an operator's transfers.
 #pragma once
 
-#include "actors/shards/cluster_picture.hpp"
-#include "actors/shards/leadership.hpp"
-#include "actors/shards/relay_routes.hpp"
+#include "actors/shards/routing/cluster_picture.hpp"
+#include "actors/shards/group/leadership.hpp"
+#include "actors/shards/routing/relay_routes.hpp"
 
 namespace troupe::sharding {
 

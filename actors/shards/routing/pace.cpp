@@ -1,4 +1,4 @@
-#include "actors/shards/pace.hpp"
+#include "actors/shards/routing/pace.hpp"
 
 #include <algorithm>
 

@@ -2,7 +2,7 @@
 /// Slows the writers of a moving shard until its copy has caught up. The mover sets the pace, and each node keeps it.
 #pragma once
 
-#include "actors/shards/routed.hpp"
+#include "actors/shards/routing/routed.hpp"
 
 #include <deque>
 #include <map>

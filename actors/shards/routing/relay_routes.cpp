@@ -1,4 +1,4 @@
-#include "actors/shards/relay_routes.hpp"
+#include "actors/shards/routing/relay_routes.hpp"
 
 #include "messages/mutant.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/shards/relay_table.hpp"
+#include "actors/shards/routing/relay_table.hpp"
 
 #include "messages/long_answers.hpp"
 #include "messages/numbers.hpp"

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/requests/retry_rule.hpp"
-#include "actors/shards/operations.hpp"
+#include "actors/shards/group/operations.hpp"
 #include "troupe/client_messages.hpp"
 #include "troupe/peer_options.hpp"
 

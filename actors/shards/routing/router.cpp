@@ -1,4 +1,4 @@
-#include "actors/shards/router.hpp"
+#include "actors/shards/routing/router.hpp"
 
 #include "messages/mutant.hpp"
 #include "messages/single_entry.hpp"

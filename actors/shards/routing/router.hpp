@@ -2,10 +2,10 @@
 /// Takes a node's operations to the groups that serve their shards.
 #pragma once
 
-#include "actors/requests/lane.hpp"
-#include "actors/requests/leader_probe.hpp"
-#include "actors/shards/stale_reads.hpp"
-#include "actors/shards/wait_budget.hpp"
+#include "actors/shards/routing/group_session.hpp"
+#include "actors/shards/routing/leader_probe.hpp"
+#include "actors/shards/routing/stale_reads.hpp"
+#include "actors/shards/routing/wait_budget.hpp"
 #include "messages/program_version.hpp"
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-#include "actors/shards/stale_reads.hpp"
+#include "actors/shards/routing/stale_reads.hpp"
 
 namespace troupe::sharding {
 

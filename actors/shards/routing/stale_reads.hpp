@@ -2,7 +2,7 @@
 /// The stale queries that a router has given to its node's own replicas.
 #pragma once
 
-#include "actors/shards/routed.hpp"
+#include "actors/shards/routing/routed.hpp"
 
 #include <deque>
 #include <map>

@@ -1,4 +1,4 @@
-#include "actors/shards/status_exchange.hpp"
+#include "actors/shards/routing/status_exchange.hpp"
 
 #include "messages/single_entry.hpp"
 #include "troupe/shards.hpp"

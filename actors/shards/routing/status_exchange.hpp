@@ -18,9 +18,9 @@
 /// keeps its default.
 #pragma once
 
-#include "actors/shards/operations.hpp"
-#include "actors/shards/pace.hpp"
-#include "actors/shards/shard_view.hpp"
+#include "actors/shards/group/operations.hpp"
+#include "actors/shards/routing/pace.hpp"
+#include "actors/shards/map/shard_view.hpp"
 
 namespace troupe::sharding {
 

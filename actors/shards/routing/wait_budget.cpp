@@ -1,4 +1,4 @@
-#include "actors/shards/wait_budget.hpp"
+#include "actors/shards/routing/wait_budget.hpp"
 
 #include <algorithm>
 #include <utility>

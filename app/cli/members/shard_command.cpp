@@ -1,6 +1,6 @@
 #include "app/cli/members/shard_command.hpp"
 
-#include "actors/shards/controller.hpp"
+#include "actors/shards/map/controller.hpp"
 #include "app/cli/cluster_table.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"

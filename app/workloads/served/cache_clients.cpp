@@ -1,6 +1,6 @@
 // Clients that cache counters under CLIENT TRACKING, and the writers of those counters.
-#include "app/cli/sim/served/cache_checker.hpp"
-#include "app/cli/sim/served/redis_clients.hpp"
+#include "app/workloads/served/cache_checker.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-#include "app/cli/sim/served/channel_checker.hpp"
+#include "app/workloads/served/channel_checker.hpp"
 
 #include <utility>
 

@@ -1,6 +1,6 @@
 // Publishers and subscribers of one channel.
-#include "app/cli/sim/served/channel_checker.hpp"
-#include "app/cli/sim/served/redis_clients.hpp"
+#include "app/workloads/served/channel_checker.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 #include "app/store/sessions.hpp"
 
 #include <algorithm>

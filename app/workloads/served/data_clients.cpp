@@ -1,6 +1,6 @@
 // Clients of the whole data model. At the end, what they saw must be linearizable.
-#include "app/cli/sim/data_search.hpp"
-#include "app/cli/sim/served/redis_clients.hpp"
+#include "app/workloads/data_search.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 
 #include <map>
 

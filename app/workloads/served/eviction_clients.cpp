@@ -1,6 +1,6 @@
 // Clients that fill a cache far beyond its limit, and keep a few keys that a volatile policy must spare.
-#include "app/cli/sim/served/memory_checker.hpp"
-#include "app/cli/sim/served/redis_clients.hpp"
+#include "app/workloads/served/memory_checker.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "app/cli/sim/served/journal_checker.hpp"
+#include "app/workloads/served/journal_checker.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 // Clients that append to strings and read them, in every way that the server offers.
-#include "app/cli/sim/served/journal_checker.hpp"
-#include "app/cli/sim/served/redis_clients.hpp"
+#include "app/workloads/served/journal_checker.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 #include "app/scripts/lua/interpreter.hpp"
 #include "app/store/sessions.hpp"
 

@@ -1,4 +1,4 @@
-#include "app/cli/sim/served/memory_checker.hpp"
+#include "app/workloads/served/memory_checker.hpp"
 
 #include "app/kv/hash.hpp"
 

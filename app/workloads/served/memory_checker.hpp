@@ -2,7 +2,7 @@
 /// Judges each entry of a limited run by the data of its store, when the first replica applies it.
 #pragma once
 
-#include "app/cli/sim/served/simulated_memory.hpp"
+#include "app/workloads/served/simulated_memory.hpp"
 #include "app/store/store.hpp"
 #include "messages/machine_visit.hpp"
 

@@ -1,6 +1,6 @@
 // Clients that press against a memory limit, with commands whose effects are far larger than they are.
-#include "app/cli/sim/served/memory_checker.hpp"
-#include "app/cli/sim/served/redis_clients.hpp"
+#include "app/workloads/served/memory_checker.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 
 #include <string>
 

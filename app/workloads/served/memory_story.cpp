@@ -1,4 +1,4 @@
-#include "app/cli/sim/served/memory_story.hpp"
+#include "app/workloads/served/memory_story.hpp"
 
 #include "app/protocol/slots.hpp"
 #include "app/store/sessions.hpp"

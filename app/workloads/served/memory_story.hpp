@@ -2,8 +2,8 @@
 /// The end of a limited run: one client takes the healed cluster from empty to full.
 #pragma once
 
-#include "app/cli/sim/served/memory_checker.hpp"
-#include "app/cli/sim/served/redis_clients.hpp"
+#include "app/workloads/served/memory_checker.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 
 #include <vector>
 

@@ -1,4 +1,4 @@
-#include "app/cli/sim/served/queue_checker.hpp"
+#include "app/workloads/served/queue_checker.hpp"
 
 #include <utility>
 

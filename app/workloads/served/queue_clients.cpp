@@ -1,6 +1,6 @@
 // Clients that push elements, and wait for them.
-#include "app/cli/sim/served/queue_checker.hpp"
-#include "app/cli/sim/served/redis_clients.hpp"
+#include "app/workloads/served/queue_checker.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 #include "app/store/waiting.hpp"
 
 #include <algorithm>

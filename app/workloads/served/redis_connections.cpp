@@ -1,4 +1,4 @@
-#include "app/cli/sim/served/redis_connections.hpp"
+#include "app/workloads/served/redis_connections.hpp"
 
 #include "app/protocol/slots.hpp"
 #include "stage/report/transcript.hpp"

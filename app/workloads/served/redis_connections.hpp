@@ -3,8 +3,8 @@
 #pragma once
 
 #include "actors/client/resp_reply_reader.hpp"
-#include "app/cli/sim/served/redis_clients.hpp"
-#include "app/cli/sim/served/simulated_nodes.hpp"
+#include "app/workloads/served/redis_clients.hpp"
+#include "app/workloads/served/simulated_nodes.hpp"
 #include "stage/cluster/client_surroundings.hpp"
 
 #include <deque>

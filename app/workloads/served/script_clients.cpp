@@ -1,5 +1,5 @@
 // Clients that run scripts among blocked clients, uploads and transactions. The stores' twins judge the scripts.
-#include "app/cli/sim/served/redis_clients.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 #include "app/scripts/lua/interpreter.hpp"
 
 #include <array>

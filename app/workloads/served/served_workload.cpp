@@ -1,8 +1,8 @@
-#include "app/cli/sim/served/served_workload.hpp"
+#include "app/workloads/served/served_workload.hpp"
 
-#include "app/cli/sim/served/memory_story.hpp"
-#include "app/cli/sim/served/redis_connections.hpp"
-#include "app/cli/sim/served/store_with_twin.hpp"
+#include "app/workloads/served/memory_story.hpp"
+#include "app/workloads/served/redis_connections.hpp"
+#include "app/workloads/served/store_with_twin.hpp"
 #include "app/kv/command.hpp"
 #include "app/protocol/slots.hpp"
 #include "stage/cluster/gate.hpp"

@@ -1,4 +1,4 @@
-#include "app/cli/sim/served/simulated_memory.hpp"
+#include "app/workloads/served/simulated_memory.hpp"
 
 #include <chrono>
 

@@ -1,6 +1,6 @@
-#include "app/cli/sim/served/simulated_nodes.hpp"
+#include "app/workloads/served/simulated_nodes.hpp"
 
-#include "app/cli/sim/served/store_with_twin.hpp"
+#include "app/workloads/served/store_with_twin.hpp"
 
 #include <array>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "app/cli/sim/served/store_with_twin.hpp"
+#include "app/workloads/served/store_with_twin.hpp"
 
 #include "app/connection/dispatch.hpp"
 #include "app/store/store.hpp"

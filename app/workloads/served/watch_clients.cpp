@@ -1,5 +1,5 @@
 // Clients whose transaction must fail if, and only if, another client has changed its watched key.
-#include "app/cli/sim/served/redis_clients.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/keyspace.hpp"
 #include "app/store/watching.hpp"

@@ -1,5 +1,5 @@
 // The simulator's model of the data model against the store itself: whatever is asked, both answer the same.
-#include "app/cli/sim/data_oracle.hpp"
+#include "app/workloads/data_oracle.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/store.hpp"
 #include "troupe/dice.hpp"

@@ -1,8 +1,8 @@
 // The checkers of the simulator's Redis clients: what they let pass, and which lies of a server they find.
-#include "app/cli/sim/served/cache_checker.hpp"
-#include "app/cli/sim/served/channel_checker.hpp"
-#include "app/cli/sim/served/journal_checker.hpp"
-#include "app/cli/sim/served/queue_checker.hpp"
+#include "app/workloads/served/cache_checker.hpp"
+#include "app/workloads/served/channel_checker.hpp"
+#include "app/workloads/served/journal_checker.hpp"
+#include "app/workloads/served/queue_checker.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // Live bytes, and the room that writes take them from: in a store, and in a data group.
-#include "actors/shards/hosted_shard.hpp"
+#include "actors/shards/group/hosted_shard.hpp"
 #include "app/commands/growth.hpp"
 #include "app/node/process_memory.hpp"
 #include "app/store/memory_entry.hpp"

@@ -1,0 +1,35 @@
+# The order of the folders in actors/, which check_layers.cmake enforces.
+
+# From the bottom up. Folders that share a floor may include each other.
+set(actor_floors
+    "logging|log_quotes|shell_word" # Helpers directly in actors/.
+    "tls"
+    "loop|placement"
+    "peer|members|requests|replicator|answering"
+    "persister|applier"
+    "link|founding"
+    "port|client"
+    "node|layout_file|local_message" # `node` builds one replica. A sharded node has many.
+    "shards/map"
+    "shards/group"
+    "shards/routing"
+    "shards/migration"
+    "shards/recovery"
+    "shards"
+    "running_node|managed_node")
+
+# Sets `result` to the position of a file in that list, or to -1.
+function(actor_floor_of file result)
+  set(${result} -1 PARENT_SCOPE)
+  if(NOT file MATCHES "^actors/")
+    return()
+  endif()
+  set(at 0)
+  foreach(names ${actor_floors})
+    if(file MATCHES "^actors/(${names})[/.][^/]+$")
+      set(${result} ${at} PARENT_SCOPE)
+      return()
+    endif()
+    math(EXPR at "${at} + 1")
+  endforeach()
+endfunction()
