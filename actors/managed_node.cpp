@@ -5,6 +5,7 @@
 #include "actors/port/courier.hpp"
 #include "actors/port/port.hpp"
 #include "actors/running_node.hpp"
+#include "messages/features.hpp"
 #include "messages/shard_map.hpp"
 #include "persistence/file_system.hpp"
 #include "troupe/node.hpp"
@@ -124,7 +125,7 @@ versioned_level supported_level(const node_config& config, const state_machine* 
   const auto version = std::min(known, config.max_program_version);
   require(version >= 1, "max_program_version or highest_program_version is 0; versions count from 1");
   const bool has_monitors = machine != nullptr && version == known && typed_parts::has_monitors(*machine);
-  require(config.max_feature_level >= versions_level || (version == 1 && !has_monitors),
+  require(config.max_feature_level >= feature::program_versions || (version == 1 && !has_monitors),
           "program versions and monitors need feature level 3; set max_feature_level = 3");
   return with_version(config.max_feature_level, version);
 }

@@ -4,6 +4,7 @@
 #include "actors/applier/timers.hpp"
 #include "messages/allocation_meter.hpp"
 #include "messages/feature_level.hpp"
+#include "messages/features.hpp"
 #include "messages/long_answers.hpp"
 #include "messages/text.hpp"
 
@@ -172,7 +173,7 @@ void applier_core::apply_commands(entries& batch) {
 
 // A node that skipped an unknown entry would diverge from those that know it.
 void applier_core::execute(const entry_view& entry) {
-  if (entry.kind == entry_kind::session && level_ >= 2)
+  if (entry.kind == entry_kind::session && has_feature(level_, feature::node_sessions))
     open_header(entry);
   else if (entry.kind == entry_kind::no_op)
     acknowledge_effects(entry);

@@ -1,5 +1,6 @@
 #include "actors/peer/leader.hpp"
 
+#include "messages/features.hpp"
 #include "messages/single_entry.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
@@ -85,7 +86,7 @@ void leader::flush(instant lease_time) {
 
 // While members change, the voters who have promised may cease to be a quorum.
 bool leader::may_lease() const {
-  return read_lease_.is_enabled() && peer_.levels.in_force >= 2 && own_term_commit()
+  return read_lease_.is_enabled() && has_feature(peer_.levels.in_force, feature::read_leases) && own_term_commit()
       && (!are_members_changing() || TROUPE_MUTANT(K10));
 }
 

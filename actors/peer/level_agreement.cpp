@@ -1,6 +1,7 @@
 #include "actors/peer/level_agreement.hpp"
 
 #include "actors/members/change.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -52,7 +53,7 @@ void level_agreement::handle(level_promised durable, const context&) {
 // The applier starts at level 1, which proves nothing about the other members.
 // A log that was copied to a new disk may hold a level that this disk has not promised yet.
 void level_agreement::handle(level_event::applied event, const context&) {
-  if (event.level <= 1)
+  if (!has_feature(event.level, feature::level_entries))
     return;
   state_.in_force = std::max(state_.in_force, level_in(event.level));
   state_.version = std::max(state_.version, version_in(event.level));
@@ -62,8 +63,8 @@ void level_agreement::handle(level_event::applied event, const context&) {
 level_agreement::output level_agreement::decide(const level_state& before, const context& peer, instant now) {
   output out;
   // The first release can neither change members nor promise.
-  if (state_.in_force == 0 && (peer.has_changed_members || promising_ > 1 || lowest(peer.members, supported_in) > 0))
-    state_.in_force = 1;
+  if (!has_feature(state_.in_force, feature::call_entries) && (peer.has_changed_members || has_feature(promising_, feature::level_entries) || has_feature(lowest(peer.members, supported_in), feature::call_entries)))
+    state_.in_force = feature::call_entries;
   std::erase_if(requests_, [&](const auto& each) {
     auto outcome = outcome_of(each, peer, now);
     if (outcome && !outcome->is_in_force && covers(promising_, each.level))
@@ -100,7 +101,7 @@ versioned_level level_agreement::lowest(const membership& members, versioned_lev
     if (!member.is_invited()) {
       const auto report = report_of(id, member);
       const auto theirs = report ? of(*report) : 0;
-      level = lower_of(level, TROUPE_MUTANT(W1) && theirs >= versions_level ? level : theirs);
+      level = lower_of(level, TROUPE_MUTANT(W1) && has_feature(theirs, feature::program_versions) ? level : theirs);
     }
   return level;
 }

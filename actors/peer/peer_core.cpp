@@ -1,6 +1,7 @@
 #include "actors/peer/peer_core.hpp"
 
 #include "actors/peer/quorum.hpp"
+#include "messages/features.hpp"
 #include "messages/forwards.hpp"
 #include "messages/single_entry.hpp"
 
@@ -18,7 +19,7 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
   peer_.machine = parts.machine;
   peer_.copies.is_state_on_disk = parts.is_state_on_disk;
   raft_.set_levels(levels_.state());
-  if (parts.levels.own.promised >= 2)
+  if (has_feature(parts.levels.own.promised, feature::time_set_back))
     raft_.expect_time_offset();
 }
 
@@ -222,7 +223,7 @@ void peer_core::handle(const forward& request) {
   if (const auto* change = std::get_if<forwarded::change_of_members>(&meaning))
     return answer_change(who, change->request);
   if (const auto* batch = std::get_if<forwarded::batch>(&meaning);
-      batch != nullptr && batch->is_numbered && levels().own.promised < 2)
+      batch != nullptr && batch->is_numbered && !has_feature(levels().own.promised, feature::node_sessions))
     return; // Level 2 cannot be in force, so the entry would stop every applier.
   // A bare peer may have any group id. To it, a `shard_status` is a batch of one command.
   requests_.handle_forwarded(
@@ -340,7 +341,7 @@ void peer_core::handle(applied report) {
   if (report.answers)
     session_.handle(std::move(*report.answers));
   const auto level = std::max(level_in(report.level), levels().in_force); // A data group's level is in no entry.
-  raft_.set_applied(report.up_to, level >= 2 ? report.time_offset : std::nullopt);
+  raft_.set_applied(report.up_to, has_feature(level, feature::time_set_back) ? report.time_offset : std::nullopt);
   agenda_.handle(report);
   feed_.handle(report);
   snapshots_.handle(report);

@@ -11,6 +11,7 @@
 #include "actors/peer/raft_events.hpp"
 #include "actors/peer/read_lease.hpp"
 #include "messages/feature_level.hpp"
+#include "messages/features.hpp"
 
 namespace troupe {
 
@@ -51,7 +52,7 @@ struct raft_state {
   /// A peer whose disk hangs could not record its own vote.
   [[nodiscard]] bool can_run() const { return history.may_run(self) && can_vote() && now < disk_stalls_at(); }
   /// Returns whether it may promise a read lease. Only a node that will wait after each of its starts may.
-  [[nodiscard]] bool may_promise() const { return levels.own.promised >= 2; }
+  [[nodiscard]] bool may_promise() const { return has_feature(levels.own.promised, feature::read_leases); }
   /// Returns from when it may stand for election, unless its leader asks for that.
   [[nodiscard]] instant may_stand_at() const {
     return std::max(TROUPE_MUTANT(K2) ? instant{} : promise.until(), deferred_until);

@@ -1,4 +1,5 @@
 // What troupe/replicated.hpp needs of the library.
+#include "messages/features.hpp"
 #include "messages/text.hpp"
 #include "troupe/replicated.hpp"
 
@@ -48,7 +49,7 @@ void throw_unreadable(const std::string& what, const std::exception& why) {
 }
 
 node_config for_replicated_actor(node_config config) {
-  config.max_feature_level = std::max<feature_level>(config.max_feature_level, 2);
+  config.max_feature_level = std::max<feature_level>(config.max_feature_level, feature::node_sessions);
   if (!config.options.wall_clock)
     config.options.wall_clock = [] {
       return std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1};

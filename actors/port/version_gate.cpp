@@ -1,5 +1,6 @@
 #include "actors/port/version_gate.hpp"
 
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 #include <utility>
@@ -23,7 +24,7 @@ void version_gate::note(const level_state& levels) {
 }
 
 bool version_gate::is_prevented(program_version needed) const {
-  return prevented_ && covers(with_version(versions_level, needed), *prevented_);
+  return prevented_ && covers(with_version(feature::program_versions, needed), *prevented_);
 }
 
 bool version_gate::admits(program_version needed, const void* sender) const {
@@ -44,7 +45,7 @@ void version_gate::judge(held_operation next, output& out) {
     senders_.insert(next.sender);
     held_.push_back(std::move(next));
     if (!asked_)
-      out.ask = {asked_.emplace(with_version(versions_level, needed))};
+      out.ask = {asked_.emplace(with_version(feature::program_versions, needed))};
   }
 }
 

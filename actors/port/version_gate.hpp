@@ -3,6 +3,7 @@
 #pragma once
 
 #include "messages/feature_level.hpp"
+#include "messages/features.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <functional>
@@ -28,7 +29,7 @@ public:
     std::vector<std::pair<held_operation, std::optional<outcome>>> released;
   };
 
-  /// With `awaits_level`, all operations wait for `versions_level`, unless a member prevents that level.
+  /// With `awaits_level`, all operations wait for `feature::program_versions`, unless a member prevents that level.
   version_gate(bool awaits_level, std::size_t most_bytes) : awaits_level_{awaits_level}, most_bytes_{most_bytes} {}
 
   void note(const level_state& levels);
@@ -40,7 +41,7 @@ public:
   [[nodiscard]] output step(stop_peer);
 
   [[nodiscard]] versioned_level in_force() const { return in_force_; }
-  [[nodiscard]] bool has_level() const { return covers(in_force_, versions_level); }
+  [[nodiscard]] bool has_level() const { return covers(in_force_, feature::program_versions); }
 
 private:
   [[nodiscard]] bool is_prevented(program_version needed) const;

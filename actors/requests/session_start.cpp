@@ -1,5 +1,7 @@
 #include "actors/requests/session_start.hpp"
 
+#include "messages/features.hpp"
+
 #include <algorithm>
 
 namespace troupe {
@@ -18,13 +20,13 @@ bool has_session_entry(const entry_batch& batch) {
 // Even an uncommitted session entry proves the level: its sender knew that the level was committed.
 session_start::session_start(versioned_level promised, const recovered_group& log, duration patience)
     : patience_{patience} {
-  if (level_in(promised) >= 2)
+  if (has_feature(level_in(promised), feature::node_sessions))
     phase_ = std::ranges::any_of(log.tail, has_session_entry) ? phase::numbered : phase::unknown;
 }
 
 // A promised level may never come into force, so the wait must end.
 void session_start::step(feature_level in_force, bool has_leader, instant now) {
-  if (in_force >= 2)
+  if (has_feature(in_force, feature::node_sessions))
     phase_ = phase::numbered;
   if (phase_ != phase::unknown)
     return;

@@ -1,6 +1,7 @@
 #include "actors/shards/coordinator.hpp"
 
 #include "actors/shards/group/shared_disk.hpp"
+#include "messages/features.hpp"
 #include "messages/forwards.hpp"
 #include "messages/single_entry.hpp"
 #include "messages/text.hpp"
@@ -85,7 +86,7 @@ coordinator::output coordinator::finish_step() {
     picture_.describe(*view);
     view->zones = facts().zones;
     view->repair_obstacle = repair_obstacle_;
-    if (options_.shards.places_groups && levels_.in_force >= planning_level)
+    if (options_.shards.places_groups && has_feature(levels_.in_force, feature::shard_plans))
       view->repair_after = options_.shards.repair_after;
     for (const auto& [group, each] : replicas_)
       view->replicas[group] = each.state;
@@ -316,7 +317,7 @@ void coordinator::handle(const event::controller_asked& asked) {
 }
 
 bool coordinator::is_planned(const shard_change& change) const {
-  return levels_.in_force >= planning_level
+  return has_feature(levels_.in_force, feature::shard_plans)
       && (change.what == shard_change::kind::rebalance || change.what == shard_change::kind::drain);
 }
 
@@ -333,7 +334,7 @@ std::variant<std::string, shard_result> coordinator::command_for(const shard_cha
       !why.empty())
     return refuse(std::move(why));
   if (!is_planned(change)) {
-    command->pins = change.what == shard_change::kind::move && levels_.in_force >= planning_level;
+    command->pins = change.what == shard_change::kind::move && has_feature(levels_.in_force, feature::shard_plans);
     return encode(*command);
   }
   const auto plan = plan_change(change, map, picture_.facts(map, roster_), options_.shards.replicas);
@@ -468,7 +469,7 @@ void coordinator::handle(const event::replica_described& described) {
   is_report_due_ = is_report_due_ || before != std::pair{record.health, record.lagging} || was_behind_ != is_behind();
   step_leaders(leader_choice::described{group, state});
   // The group can set its time back only once an entry has brought the level. A client's would see the wrong time.
-  if (state.time_ahead > 0 && levels_.in_force >= set_back_level && !record.served.empty()) {
+  if (state.time_ahead > 0 && has_feature(levels_.in_force, feature::shard_time_set_back) && !record.served.empty()) {
     const auto [shard, epoch] = *record.served.begin();
     const operation_header header{operation_kind::receipt, shard, epoch, levels_.in_force};
     router_.submit(group, {origin::own, operation::command, header, {}, {}, 0, {}, now_ + status_exchange::interval});

@@ -2,6 +2,7 @@
 #include "app/admin/node_call.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/users/passwords.hpp"
+#include "messages/features.hpp"
 
 namespace troupe::resp {
 
@@ -144,7 +145,7 @@ void show_denials(node_call& c) {
   c.reply.array(count);
   for (std::size_t i = 0; i < count; ++i) {
     const auto& one = all[i];
-    const bool has_ids = c.node.level >= commands::newer_commands_level;
+    const bool has_ids = has_feature(c.node.level, feature::newer_commands);
     c.reply.map(has_ids ? 10 : 7);
     c.reply.bulk("count");
     c.reply.integer(one.count);

@@ -4,6 +4,7 @@
 #include "app/protocol/integer.hpp"
 #include "app/store/change_reports.hpp"
 #include "app/store/execute.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -129,7 +130,7 @@ void no_touch(node_call& c) {
   if (!c.is(2, "on") && !c.is(2, "off"))
     return c.reply.error(syntax_error);
   c.client.no_touch = c.is(2, "on");
-  if (c.client.no_touch && std::max(c.node.level, c.node.promised) < commands::no_touch_level)
+  if (c.client.no_touch && !has_feature(std::max(c.node.level, c.node.promised), feature::no_touch))
     c.actions.emplace_back(client_action::log_ignored{"CLIENT NO-TOUCH below feature level 4"});
   c.reply.ok();
 }
@@ -248,10 +249,10 @@ void client_track(node_call& c) {
   const auto& node = c.node;
   if (!read.is_on || c.client.who.origin.is_sentinel_client) // A sentinel has no keys.
     caching.reset();
-  else if (node.shards && node.level < commands::shard_reports_level)
+  else if (node.shards && !has_feature(node.level, feature::shard_reports))
     return c.reply.error("ERR a sharded cluster has CLIENT TRACKING from feature level 3 on; upgrade every member, "
                          "and run troupe upgrade finish");
-  else if (node.level < 1)
+  else if (!has_feature(node.level, feature::client_tracking))
     return c.reply.error("ERR CLIENT TRACKING ON is not served yet: not every node of the cluster runs a release that "
                          "knows it; nothing was done");
   else if (caching)

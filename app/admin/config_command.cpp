@@ -1,6 +1,7 @@
 // CONFIG: shows and changes the settings of app/node/server_settings.hpp.
 #include "app/admin/node_call.hpp"
 #include "app/store/change_reports.hpp"
+#include "messages/features.hpp"
 
 namespace troupe::resp {
 
@@ -50,9 +51,9 @@ std::string whole_value(const node_call& c, std::string_view name, std::string_v
 /// Below their feature level these parameters are only stored. From then on, they go through the log.
 void replicate_settings(node_call& c) {
   constexpr std::pair<std::string_view, feature_level> replicated[] = {
-      {kv::cluster_settings::events_name, 2},
-      {kv::cluster_settings::block_entries_name, 2},
-      {kv::cluster_settings::policy_name, kv::eviction_level}};
+      {kv::cluster_settings::events_name, feature::cluster_settings},
+      {kv::cluster_settings::block_entries_name, feature::cluster_settings},
+      {kv::cluster_settings::policy_name, feature::eviction}};
   for (const auto& [name, level] : replicated)
     for (std::size_t i = 2; i < c.size(); i += 2)
       if (c.is(i, name) && c.node.level >= level)
@@ -87,10 +88,10 @@ void config_set(node_call& c) {
         ">PASSWORD");
   if (c.node.shards && has_word(c.arguments, kv::cluster_settings::block_entries_name))
     return c.reply.error("ERR CONFIG SET failed - a sharded cluster keeps the default stream-node-max-entries");
-  if (c.node.shards && c.node.level < commands::shard_reports_level && turns_events_on(c.arguments))
+  if (c.node.shards && !has_feature(c.node.level, feature::shard_reports) && turns_events_on(c.arguments))
     return c.reply.error("ERR CONFIG SET failed - a sharded cluster has keyspace events from feature level 3 on; "
                          "upgrade every member, and run troupe upgrade finish");
-  if (c.node.level < kv::eviction_level && turns_eviction_on(c))
+  if (!has_feature(c.node.level, feature::eviction) && turns_eviction_on(c))
     return c.reply.error("ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - eviction needs "
                          "feature level 3; upgrade every member, and run troupe upgrade finish");
   const auto password = c.node.requirepass();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/cli/real_time.hpp"
+#include "messages/features.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -12,7 +13,7 @@ namespace troupe {
 
 /// Returns whether a node has promised more than it reports. Level 1 needs no promise.
 [[nodiscard]] constexpr bool level_lags(std::uint64_t level, std::uint64_t promised) {
-  return promised > 1 && level < promised;
+  return has_feature(promised, feature::level_entries) && level < promised;
 }
 
 /// Calls `ask_again` while `lags`. It gives up after five seconds: a promised level may never come into force.

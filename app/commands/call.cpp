@@ -5,6 +5,7 @@
 #include "app/kv/stream.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/protocol/numbers.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -58,7 +59,7 @@ std::string_view type_of(const kv::record* found) {
 }
 
 bool call::knows_newer() const {
-  return has_level(newer_commands_level);
+  return has_level(feature::newer_commands);
 }
 
 bool call::has_level(feature_level level) const {
@@ -66,7 +67,7 @@ bool call::has_level(feature_level level) const {
 }
 
 void call::check_timeout(std::optional<std::int64_t> timeout) const {
-  if (has_level(redis_7_2_level) && timeout > INT64_MAX - std::max<std::int64_t>(now(), 0))
+  if (has_level(feature::redis_7_2) && timeout > INT64_MAX - std::max<std::int64_t>(now(), 0))
     refuse(timeout_out_of_range);
 }
 
@@ -107,7 +108,7 @@ void call::require_memory(std::uint64_t bytes, const kv::record* replaced) const
 }
 
 void call::require_growth(std::uint64_t bytes) const {
-  if (has_level(strict_room_level) && !TROUPE_MUTANT(N17))
+  if (has_level(feature::strict_memory_budget) && !TROUPE_MUTANT(N17))
     require_memory(bytes);
 }
 

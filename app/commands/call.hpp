@@ -73,7 +73,7 @@ public:
     return deadline <= (all.shared().notes.is_importing() ? 0 : now());
   }
 
-  /// Returns whether the entry has `newer_commands_level`. A query goes by the last entry, or by its header.
+  /// Returns whether the entry has `feature::newer_commands`. A query goes by the last entry, or by its header.
   [[nodiscard]] bool knows_newer() const;
   /// Returns the same for what needs `level`.
   [[nodiscard]] bool has_level(feature_level level) const;
@@ -88,7 +88,7 @@ public:
   /// Throws `refused` unless the entry has room for `bytes` more, in the place of `replaced` if that is not null.
   /// A handler whose effect can be far larger than its arguments calls this, before it changes anything.
   void require_memory(std::uint64_t bytes, const kv::record* replaced = nullptr) const;
-  /// Does the same from `strict_room_level` on, for a command that Redis allows with full memory.
+  /// Does the same from `feature::strict_memory_budget` on, for a command that Redis allows with full memory.
   void require_growth(std::uint64_t bytes) const;
   /// Does that for a deadline of `key`, which must be there.
   void require_room_for_deadline(std::string_view key) const;
@@ -146,7 +146,7 @@ public:
   /// So many different numbers below `below`, in ascending order. Takes time in proportion to their number.
   [[nodiscard]] std::vector<std::uint64_t> draw_different(std::uint64_t count, std::uint64_t below);
 
-  /// Throws `refused` from `redis_7_2_level` on, if the timeout's end would overflow.
+  /// Throws `refused` from `feature::redis_7_2` on, if the timeout's end would overflow.
   /// Only a handler calls this, since the arguments of a blocked client must stay valid.
   void check_timeout(std::optional<std::int64_t> timeout) const;
   /// Ends a command that has found nothing: its client is queued, for so many milliseconds at most (0: for ever).

@@ -1,5 +1,7 @@
 #include "app/commands/decimal.hpp"
 
+#include "messages/features.hpp"
+
 #include <cctype>
 #include <cerrno>
 #include <cfloat>
@@ -90,7 +92,7 @@ std::int64_t timeout_of(const call& c, std::size_t i) {
   if (!seconds)
     call::refuse("ERR timeout is not a float or out of range");
   const auto milliseconds = std::ceil(rounded(*seconds * 1000));
-  if (milliseconds >= 0x1p63L && c.has_level(redis_7_2_level))
+  if (milliseconds >= 0x1p63L && c.has_level(feature::redis_7_2))
     call::refuse(timeout_out_of_range);
   // Redis 7.0 says the same of what is too large.
   if (milliseconds < 0 || milliseconds >= 0x1p63L)

@@ -5,6 +5,7 @@
 #include "app/kv/fork_budget.hpp"
 #include "app/kv/hash.hpp"
 #include "app/protocol/integer.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <array>
@@ -211,7 +212,7 @@ std::uint64_t room_to_begin(const command& row, command_words arguments, feature
   const bool is_small = bytes <= negligible_bytes && arguments.size() <= negligible_arguments;
   if (is_small && row.name.front() != 'x') [[likely]]
     return 0;
-  if (level >= strict_room_level
+  if (has_feature(level, feature::strict_memory_budget)
       && (adds_deliveries(row.name) || row.name.starts_with("xgroup|create") || (!is_small && row.takes_memory())))
     return most_stored_of(row.name, arguments);
   if (bytes > negligible_bytes && (row.takes_memory() || row.name.starts_with("rename")))
@@ -236,7 +237,7 @@ bool fit_together(kv::databases& all, std::span<const planned_write> writes,
   if (std::ranges::none_of(writes, [&](const planned_write& each) {
         return each.row->takes_memory() || adds_field_deadlines(each.row->name)
             || room_to_begin(*each.row, each.arguments, context.level) != 0
-            || (context.level >= strict_room_level && may_grow_a_key(each.row->name));
+            || (has_feature(context.level, feature::strict_memory_budget) && may_grow_a_key(each.row->name));
       }))
     return true;
   auto trial = all.fork(kv::fork_kind::trial);

@@ -13,8 +13,6 @@
 
 namespace troupe::commands {
 
-/// From this level on, every write that grows must fit room and margin, and a session stores no refusal.
-inline constexpr feature_level strict_room_level = 4;
 
 /// No empty value takes more, beside its key.
 inline constexpr std::uint64_t most_bytes_of_new_key = 256;

@@ -4,6 +4,7 @@
 
 #include "app/commands/key_specs.hpp"
 #include "app/kv/command.hpp"
+#include "messages/features.hpp"
 #include "troupe/types.hpp"
 
 #include <array>
@@ -55,8 +56,6 @@ inline constexpr std::array<std::string_view, 12> tip_names{
     "nondeterministic_output_order"};
 // clang-format on
 
-/// What is newer than Redis 7.0 needs this feature level.
-inline constexpr feature_level newer_commands_level = 3;
 
 inline namespace row_words {
 
@@ -146,7 +145,7 @@ struct command {
   std::string_view read_form = {};   ///< The read that runs in its place if it has no STORE option.
   /// The feature level that it needs. The table raises it to 1 for a store handler without a short form.
   feature_level since = 0;
-  /// Returns whether the arguments have an option that needs `newer_commands_level`. Null: there is no such option.
+  /// Returns whether the arguments have an option that needs `feature::newer_commands`. Null: there is no such option.
   bool (*has_newer_option)(command_words) = nullptr;
   category_set acl_add = 0; ///< Categories beyond those that its flags and group imply.
   category_set acl_remove = 0;
@@ -170,7 +169,7 @@ struct command {
   /// Returns the feature level that the command needs with these arguments, which it must take.
   [[nodiscard]] feature_level level_for(command_words arguments) const {
     const bool has_option = has_newer_option != nullptr && has_newer_option(arguments);
-    return has_option && since < newer_commands_level ? newer_commands_level : since;
+    return has_option && !has_feature(since, feature::newer_commands) ? feature::newer_commands : since;
   }
   /// Returns the name by which ACL and statistics know the command.
   [[nodiscard]] std::string_view listed_name() const { return has(unlisted) ? container->name : name; }

@@ -1,5 +1,6 @@
 #include "app/commands/table.hpp"
 
+#include "messages/features.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -69,7 +70,7 @@ void complete(command& row) {
     if (spec.is_counted || !spec.keyword.empty())
       row.flags |= movablekeys;
   if (row.runs_in_store() && !row.has_short_form())
-    row.since = std::max(row.since, 1U);
+    row.since = std::max(row.since, feature::call_entries);
   row.categories = categories_of(row);
   row.reading = reading_of(row);
 }

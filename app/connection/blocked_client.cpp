@@ -2,6 +2,7 @@
 
 #include "app/connection/waiting_command.hpp"
 #include "app/node/client_reports.hpp"
+#include "messages/features.hpp"
 
 #include <utility>
 
@@ -58,7 +59,7 @@ private:
   /// Redis 7.2 checks the rights again when elements arrive. The store knows no client's user, so the wait ends now.
   [[nodiscard]] std::optional<waiting_command::event> check_rights(const connection_state& connection) {
     const auto call = commands::call_of(command_.call());
-    if (!denied_ && call && connection.client.as.may && connection.node.level >= commands::redis_7_2_level)
+    if (!denied_ && call && connection.client.as.may && has_feature(connection.node.level, feature::redis_7_2))
       denied_ = connection.client.as.may->check(*connection.node.table.find(call->arguments), call->arguments);
     if (denied_)
       return waiting_command::unblocked{true};

@@ -10,6 +10,7 @@
 #include "app/connection/subscription_commands.hpp"
 #include "app/connection/transaction_commands.hpp"
 #include "app/node/client_reports.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <vector>
@@ -60,16 +61,16 @@ dispatch_result require_level_or_answer(connection_call& c) {
 /// Returns whether a CONFIG SET has to wait for feature level 2. After a restart, the node may only lag behind it.
 bool sets_for_cluster_below_level(const connection_call& c) {
   const auto& node = c.connection.node;
-  if (node.level >= 2 || c.row.name != "config|set")
+  if (has_feature(node.level, feature::cluster_settings) || c.row.name != "config|set")
     return false;
   const bool names_any = has_word(c.arguments, kv::cluster_settings::events_name)
       || has_word(c.arguments, kv::cluster_settings::block_entries_name);
-  return node.promised >= 2 ? names_any : turns_events_on(c.arguments);
+  return has_feature(node.promised, feature::cluster_settings) ? names_any : turns_events_on(c.arguments);
 }
 
 bool sets_while_level_lags(const connection_call& c) {
   const auto& node = c.connection.node;
-  return node.level < kv::eviction_level && node.promised >= kv::eviction_level && c.row.name == "config|set"
+  return !has_feature(node.level, feature::eviction) && has_feature(node.promised, feature::eviction) && c.row.name == "config|set"
       && (has_word(c.arguments, kv::cluster_settings::policy_name) || (node.shards && turns_events_on(c.arguments)));
 }
 
@@ -89,9 +90,9 @@ dispatch_result run(connection_call& c) {
   if (c.wrapper != nullptr) [[unlikely]]
     return submit_once(c);
   if (c.row.has(audited) && sets_for_cluster_below_level(c))
-    return require_level(c, 2);
+    return require_level(c, feature::cluster_settings);
   if (c.row.has(audited) && sets_while_level_lags(c))
-    return require_level(c, kv::eviction_level);
+    return require_level(c, feature::eviction);
   if (c.connection.multi.is_open() && !c.row.has(not_queued))
     return queue_command(c);
   if (c.row.has(audited) && awaits_promised_level(c))

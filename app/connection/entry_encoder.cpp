@@ -1,6 +1,7 @@
 #include "app/connection/entry_encoder.hpp"
 
 #include "app/kv/hash.hpp"
+#include "messages/features.hpp"
 
 namespace troupe::resp {
 
@@ -18,13 +19,13 @@ operation_plan entry_encoder::plan_short(const commands::short_entry& entry, com
 
 void entry_encoder::append_short(std::string& out, const commands::short_entry& entry, command_words arguments) const {
   commands::append_short_entry(out, entry, arguments);
-  if (entry.code == kv::opcode::get && node_.level >= 1)
+  if (entry.code == kv::opcode::get && has_feature(node_.level, feature::timed_reads))
     kv::append_time(out, node_.store_time);
 }
 
 void entry_encoder::append_request(std::string& out) const {
   commands::script_wishes wishes;
-  if (node_.level >= commands::script_report_level)
+  if (has_feature(node_.level, feature::script_reports))
     wishes = {.reads = client_.caching && !client_.caching->mode().is_broadcast,
               .commands = !node_.monitors.empty(),
               .accepts_repeats = client_.who.origin.is_cluster_client};
@@ -48,7 +49,7 @@ void entry_encoder::append_call(std::string& out, const commands::command& row, 
   auto header = header_for(row, client_.database);
   if (!row.is_write()) {
     header.asked_at = node_.store_time;
-    header.is_7_2 = node_.level >= commands::redis_7_2_level;
+    header.is_7_2 = has_feature(node_.level, feature::redis_7_2);
   }
   if (row.has(commands::evaluated))
     append_request(out);

@@ -9,6 +9,7 @@
 #include "app/store/short_entries.hpp"
 #include "app/store/uploads.hpp"
 #include "app/store/waiting_calls.hpp"
+#include "messages/features.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -29,7 +30,7 @@ public:
     // A short entry has no deadline, and only a short GET carries the time that a read needs.
     const bool is_complete =
         row.is_write() ? row.short_form != kv::opcode::set || arguments.size() == 3 : row.short_form == kv::opcode::get;
-    return is_complete || node_.level == 0;
+    return is_complete || !has_feature(node_.level, feature::call_entries);
   }
   [[nodiscard]] static operation_plan plan_short(const commands::short_entry& entry, command_words arguments);
   void append_short(std::string& out, const commands::short_entry& entry, command_words arguments) const;
@@ -73,7 +74,7 @@ public:
   }
 
 private:
-  [[nodiscard]] bool is_no_touch() const { return client_.no_touch && node_.level >= commands::no_touch_level; }
+  [[nodiscard]] bool is_no_touch() const { return client_.no_touch && has_feature(node_.level, feature::no_touch); }
 
   const node_state& node_;
   const client_state& client_;

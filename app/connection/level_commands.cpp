@@ -1,5 +1,7 @@
 #include "app/connection/level_commands.hpp"
 
+#include "messages/features.hpp"
+
 #include <algorithm>
 
 namespace troupe::resp {
@@ -38,7 +40,7 @@ dispatch_result await_level(const connection_call& c, feature_level level) {
 /// A node that is held at level 1 asks for level 2, so that the refusal names the reason.
 dispatch_result finish_upgrade(connection_call& c) {
   const auto& node = c.connection.node;
-  if (const auto level = std::max<feature_level>(node.supported, 2); node.level < level)
+  if (const auto level = std::max<feature_level>(node.supported, feature::level_entries); node.level < level)
     return await_level(c, level);
   return c.reply(':' + std::to_string(node.level) + "\r\n");
 }
@@ -55,7 +57,7 @@ const command_group level_commands{"server", level_rows};
 
 // Behind the node's promise, the way back is closed already. The level then only lags.
 dispatch_result require_level(const connection_call& c, feature_level level) {
-  if (level <= 1)
+  if (!has_feature(level, feature::level_entries))
     return c.abort(level_error(c.row));
   if (level > std::max(highest_unasked_level, c.connection.node.promised))
     return c.abort("ERR not done: this command needs feature level " + std::to_string(level)

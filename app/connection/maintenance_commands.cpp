@@ -2,6 +2,7 @@
 #include "app/connection/connection_call.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/store/open_backups.hpp"
+#include "messages/features.hpp"
 
 namespace troupe::resp {
 
@@ -9,7 +10,7 @@ namespace {
 
 /// A backup must not raise the feature level, so it is not recorded below level 2.
 dispatch_result record_backup(connection_call& c) {
-  if (c.connection.node.level < 2)
+  if (!has_feature(c.connection.node.level, feature::backup_times))
     return c.error("ERR the time of a backup is recorded from feature level 2 on; see troupe upgrade finish");
   return c.submit({.bytes = 1}, [](std::string& out) { kv::append_opcode(out, kv::opcode::backup_done); });
 }
@@ -63,9 +64,9 @@ dispatch_result debug_reload(connection_call& c) {
 
 // clang-format off
 constexpr commands::command maintenance_rows[] = {
-    {.name = "debug|loadaof", .arity = -2, .flags = unlisted | alone, .run = debug_reload, .since = 1},
-    {.name = "debug|reload", .arity = -2, .flags = unlisted | alone, .run = debug_reload, .since = 1},
-    {.name = "troupe|backup", .arity = -3, .flags = admin | audited | alone, .run = troupe_backup, .since = 1},
+    {.name = "debug|loadaof", .arity = -2, .flags = unlisted | alone, .run = debug_reload, .since = feature::backups},
+    {.name = "debug|reload", .arity = -2, .flags = unlisted | alone, .run = debug_reload, .since = feature::backups},
+    {.name = "troupe|backup", .arity = -3, .flags = admin | audited | alone, .run = troupe_backup, .since = feature::backups},
 };
 // clang-format on
 

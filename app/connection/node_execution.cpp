@@ -4,6 +4,7 @@
 #include "app/connection/subscription_commands.hpp"
 #include "app/node/reply_order.hpp"
 #include "app/store/change_reports.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -105,8 +106,8 @@ dispatch_result execute_at_node(connection_call& c) {
   if (!c.connection.requests.is_idle() && c.row.name == "client|tracking")
     return dispatch_result::postponed(); // Earlier commands keep the mode that they were sent in.
   if (starts_tracking_shards(c)) [[unlikely]] {
-    if (c.connection.node.level < commands::shard_reports_level)
-      return require_level(c, commands::shard_reports_level);
+    if (!has_feature(c.connection.node.level, feature::shard_reports))
+      return require_level(c, feature::shard_reports);
     c.connection.actions.emplace_back(client_action::await_reports{});
     return dispatch_result::preparing(std::make_unique<tracking_start>());
   }

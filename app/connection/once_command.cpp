@@ -6,6 +6,7 @@
 #include "app/node/missing_commands.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/store/sessions.hpp"
+#include "messages/features.hpp"
 
 #include <charconv>
 #include <optional>
@@ -76,7 +77,7 @@ dispatch_result once(connection_call& c) {
 
 // clang-format off
 constexpr commands::command once_rows[] = {
-    {.name = "troupe.once", .arity = -5, .flags = noscript | movablekeys | not_queued | wraps, .run = once, .since = 2,
+    {.name = "troupe.once", .arity = -5, .flags = noscript | movablekeys | not_queued | wraps, .run = once, .since = feature::client_sessions,
      .summary = "Run a command once, however often it is sent"},
 };
 // clang-format on

@@ -11,6 +11,7 @@
 #include "app/node/node_state.hpp"
 #include "app/store/key_changes.hpp"
 #include "app/store/shard_store.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 #include <bitset>
@@ -125,7 +126,7 @@ public:
 private:
   reply_queue::slot& reserve(const client_request& request, reply_queue::awaits what);
   [[nodiscard]] bool takes_repeatable(store_id store) const {
-    return store != root_store && node_.level >= sharding::bounded_replies_level;
+    return store != root_store && has_feature(node_.level, feature::bounded_replies);
   }
   [[nodiscard]] bool awaits_repeatable(store_id store) const {
     return store != root_store && repeatable_[store] && !TROUPE_MUTANT(N21);
@@ -160,7 +161,7 @@ admission pipeline::submit(const client_request& request, const operation_plan& 
     return admission::refused;
   const auto way = plan.is_read && entries_ == 0 ? operation::query : operation::command;
   // Release 0.1 does not know the request for a read index alone.
-  const bool may_be_local = way == operation::query && !plan.needs_leader && node_.level >= 1;
+  const bool may_be_local = way == operation::query && !plan.needs_leader && has_feature(node_.level, feature::follower_reads);
   const bool is_repeatable = plan.is_slow_read && way == operation::command && takes_repeatable(store_);
   submissions_.add(store_, way, {client_.who.id, replies_.next_sequence()}, bytes, plan.values * flow_.value_bytes(),
                    may_be_local ? reads() : read_policy{}, [&](std::string& content) {

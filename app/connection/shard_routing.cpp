@@ -3,6 +3,7 @@
 #include "app/commands/slot_rules.hpp"
 #include "app/connection/shard_sweep.hpp"
 #include "app/scripts/lua/interpreter.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 namespace troupe::resp {
@@ -17,7 +18,7 @@ bool brings_source(const connection_call& c) {
 
 /// Returns whether group 0 caches the script of an EVAL when that has completed. Below level 3 it does so before.
 bool caches_completed(const node_state& node) {
-  return node.level >= commands::long_scripts_level;
+  return has_feature(node.level, feature::long_scripts);
 }
 
 /// Returns the name of a script or function in `script_cache`.

@@ -4,6 +4,7 @@
 #include "app/kv/cursor.hpp"
 #include "app/protocol/reply.hpp"
 #include "app/protocol/reply_parts.hpp"
+#include "messages/features.hpp"
 
 #include <charconv>
 #include <deque>
@@ -201,7 +202,7 @@ public:
   scan_sweep(const connection_call& c, std::deque<std::uint16_t> shards, std::uint64_t cursor)
       : shard_sweep{c, std::move(shards), 1} {
     const bool is_short = cursor >> kv::cursor_prefix_bits < shard_count;
-    const bool all_read_prefixes = c.connection.node.level >= 3;
+    const bool all_read_prefixes = has_feature(c.connection.node.level, feature::prefix_cursors);
     const auto given_bits = is_short ? kv::cursor_prefix_bits : long_cursor_hash_bits;
     const auto first = cursor >> given_bits;
     const auto hash = cursor << (64 - given_bits);
@@ -305,8 +306,8 @@ dispatch_result split_by_shard(const connection_call& c) {
   auto& requests = connection.requests;
   if (!requests.is_idle())
     return dispatch_result::postponed();
-  if (connection.node.level == 0) // The node has only just started.
-    return require_level(c, 2);
+  if (!has_feature(connection.node.level, feature::call_entries)) // The node has only just started.
+    return require_level(c, feature::shards);
   requests.aim_at(shard_of(slot_of(c[1])));
   if (!requests.admit(entry_encoder::encoded_bytes(c.arguments)))
     return dispatch_result::done();

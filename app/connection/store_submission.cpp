@@ -3,6 +3,7 @@
 #include "app/connection/blocked_client.hpp"
 #include "app/connection/large_write.hpp"
 #include "app/connection/upload_submission.hpp"
+#include "messages/features.hpp"
 
 #include <utility>
 #include <vector>
@@ -56,7 +57,7 @@ dispatch_result submit_to_store(connection_call& c) {
     return c.submit(fresh_if_watching(c, entry_encoder::plan_short(entry, c.arguments)),
                     [&](std::string& out) { encoder.append_short(out, entry, c.arguments); });
   }
-  if (c.connection.node.level == 0)
+  if (!has_feature(c.connection.node.level, feature::call_entries))
     return c.error(level_error(c.row)); // Short entries know only database 0.
   if (c.row.has(blocking) && commands::may_wait(c.arguments))
     return submit_blocking(c);

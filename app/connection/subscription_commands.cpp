@@ -2,6 +2,7 @@
 
 #include "app/commands/pubsub/sentinel_channels.hpp"
 #include "app/connection/node_execution.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <vector>
@@ -95,17 +96,17 @@ constexpr commands::command_flags subscription_flags = pubsub | noscript | loadi
 // clang-format off
 constexpr commands::command subscription_rows[] = {
     {.name = "psubscribe", .arity = -2, .flags = subscription_flags, .run = change_subscriptions,
-     .run_queued = subscribe, .since = 2, .summary = "Receive the messages of channels that match patterns"},
+     .run_queued = subscribe, .since = feature::pubsub, .summary = "Receive the messages of channels that match patterns"},
     {.name = "punsubscribe", .arity = -1, .flags = subscription_flags, .run = change_subscriptions,
-     .run_queued = unsubscribe, .since = 2, .summary = "End subscriptions to patterns"},
+     .run_queued = unsubscribe, .since = feature::pubsub, .summary = "End subscriptions to patterns"},
     {.name = "ssubscribe", .arity = -2, .flags = subscription_flags, .run = change_subscriptions,
-     .run_queued = subscribe, .since = 2, .summary = "Receive the messages of sharded channels"},
+     .run_queued = subscribe, .since = feature::pubsub, .summary = "Receive the messages of sharded channels"},
     {.name = "subscribe", .arity = -2, .flags = subscription_flags, .run = change_subscriptions,
-     .run_queued = subscribe, .since = 2, .summary = "Receive the messages of channels"},
+     .run_queued = subscribe, .since = feature::pubsub, .summary = "Receive the messages of channels"},
     {.name = "sunsubscribe", .arity = -1, .flags = subscription_flags, .run = change_subscriptions,
-     .run_queued = unsubscribe, .since = 2, .summary = "End subscriptions to sharded channels"},
+     .run_queued = unsubscribe, .since = feature::pubsub, .summary = "End subscriptions to sharded channels"},
     {.name = "unsubscribe", .arity = -1, .flags = subscription_flags, .run = change_subscriptions,
-     .run_queued = unsubscribe, .since = 2, .summary = "End subscriptions to channels"},
+     .run_queued = unsubscribe, .since = feature::pubsub, .summary = "End subscriptions to channels"},
 };
 // clang-format on
 
@@ -126,7 +127,7 @@ void submit_changes(connection_state& connection, std::uint64_t sequence, std::s
 }
 
 bool hold_behind_own_message(connection_state& connection, std::uint64_t sequence, std::string_view answer) {
-  if (connection.node.level >= commands::redis_7_2_level)
+  if (has_feature(connection.node.level, feature::redis_7_2))
     return false;
   const auto number = connection.requests.replies().at(sequence).mark.command;
   const auto is_row = [&](std::string_view name) { return connection.node.table.find(name)->number == number; };

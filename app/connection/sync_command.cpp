@@ -4,6 +4,7 @@
 #include "app/connection/connection_call.hpp"
 #include "app/node/missing_commands.hpp"
 #include "app/store/open_backups.hpp"
+#include "messages/features.hpp"
 
 #include <array>
 
@@ -141,7 +142,7 @@ constexpr commands::command sync_rows[] = {
     {.name = "replconf", .arity = -1, .flags = admin | noscript | loading | stale | allow_busy,
      .run = configure_transfer, .summary = "Prepare SYNC for redis-cli --rdb"},
     {.name = "sync", .arity = 1, .flags = admin | noscript | no_async_loading | no_multi | audited | alone, .run = send_rdb,
-     .since = 1, .summary = "Send a backup to redis-cli --rdb"},
+     .since = feature::backups, .summary = "Send a backup to redis-cli --rdb"},
 };
 // clang-format on
 

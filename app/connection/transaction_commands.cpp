@@ -8,6 +8,7 @@
 #include "app/protocol/integer.hpp"
 #include "app/protocol/reply_parts.hpp"
 #include "app/store/watching.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -137,7 +138,7 @@ dispatch_result multi(connection_call& c) {
     return c.error("ERR MULTI calls can not be nested");
   c.connection.multi.open(c.connection.client.database);
   // The transaction opens even so. The commands behind it must not run one by one.
-  if (c.connection.node.level < 1)
+  if (!has_feature(c.connection.node.level, feature::transactions))
     return c.abort(
         "ERR MULTI is not served yet: not every node of the cluster runs a release that knows it; nothing is "
         "carried out until EXEC or DISCARD");
@@ -182,9 +183,9 @@ dispatch_result watch(connection_call& c) {
   if (!c.connection.requests.is_idle())
     return dispatch_result::postponed(); // The watch begins behind all earlier commands.
   const auto& node = c.connection.node;
-  const bool registers = node.level >= commands::exact_watch_level;
-  if (!registers && node.promised >= commands::exact_watch_level && !c.connection.prepared.level_refused)
-    return require_level(c, commands::exact_watch_level); // After a restart, the node may only lag behind the level.
+  const bool registers = has_feature(node.level, feature::exact_watch);
+  if (!registers && has_feature(node.promised, feature::exact_watch) && !c.connection.prepared.level_refused)
+    return require_level(c, feature::exact_watch); // After a restart, the node may only lag behind the level.
   const auto keys = c.arguments.subspan(1);
   const auto encode = [&](std::string& out) {
     if (!registers)
@@ -245,7 +246,7 @@ constexpr commands::command transaction_rows[] = {
     {.name = "unwatch", .arity = 1, .flags = noscript | loading | stale | fast | allow_busy, .run = unwatch,
      .run_queued = queued_unwatch, .summary = "Forget the keys that are watched"},
     {.name = "watch", .arity = -2, .flags = noscript | loading | stale | fast | allow_busy | not_queued,
-     .keys = {key_range(1, -1, inspects)}, .run = watch, .since = 1,
+     .keys = {key_range(1, -1, inspects)}, .run = watch, .since = feature::transactions,
      .summary = "Have the next transaction fail if a key changes before it"},
 };
 constexpr commands::command reset_rows[] = {

@@ -2,6 +2,7 @@
 
 #include "app/connection/large_write.hpp"
 #include "app/protocol/reply.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -57,7 +58,7 @@ dispatch_result submit_uploaded_call(const connection_call& c, std::size_t posit
   return c.submit({.bytes = bytes}, [&](std::string& out) {
     encode(out);
     // The replicas keep a value that lacks room. So the connection abandons such an upload behind its command.
-    if (!c.row.takes_memory() || connection.node.level < kv::eviction_level)
+    if (!c.row.takes_memory() || !has_feature(connection.node.level, feature::eviction))
       connection.prepared.large_value.reset();
   });
 }

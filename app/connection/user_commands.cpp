@@ -2,6 +2,7 @@
 #include "app/connection/connection_call.hpp"
 #include "app/users/confirmations.hpp"
 #include "app/users/newer_rules.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <vector>
@@ -93,7 +94,7 @@ dispatch_result set_user(connection_call& c) {
   if (const auto error = users::check_rules(rules, all_names); !error.empty())
     return c.error(error);
   // A later release may have a command that a rule forbids. But release 0.4 could not restore a user with that rule.
-  const auto kept = users::without_idle_rules(rules, c.connection.node.level >= 4 ? all_names : own_names);
+  const auto kept = users::without_idle_rules(rules, has_feature(c.connection.node.level, feature::rules_for_later_commands) ? all_names : own_names);
   return submit_user_change(c, users::set_user_entry(c[2], kept), c[2]);
 }
 
@@ -106,9 +107,9 @@ dispatch_result delete_users(connection_call& c) {
 // clang-format off
 constexpr commands::command user_rows[] = {
     {.name = "acl|deluser", .arity = -3, .flags = admin | noscript | loading | stale | audited | alone,
-     .run = delete_users, .since = 1, .tips = to_all_nodes | all_succeeded},
+     .run = delete_users, .since = feature::users, .tips = to_all_nodes | all_succeeded},
     {.name = "acl|setuser", .arity = -3, .flags = admin | noscript | loading | stale | audited | alone,
-     .run = set_user, .since = 1, .tips = to_all_nodes | all_succeeded},
+     .run = set_user, .since = feature::users, .tips = to_all_nodes | all_succeeded},
 };
 // clang-format on
 

@@ -1,6 +1,7 @@
 #include "app/health/memory_status.hpp"
 
 #include "app/health/diagnosis.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -89,7 +90,7 @@ void add_cache_notes(std::vector<memory_note>& notes, const memory_reports& node
   for (const auto& [id, each] : nodes)
     if (each.allowed != 0 && each.max_memory > each.cache_limit)
       notes.push_back({"cache_limit_lowered",
-                       (level < cache_limit_level ? "from feature level 4 on, " : "") + node_names({id})
+                       (!has_feature(level, feature::cache_limit) ? "from feature level 4 on, " : "") + node_names({id})
                            + " limits its cache to " + memory_in_words(each.cache_limit)
                            + ", at most two thirds of what its system allows; its maxmemory is "
                            + memory_in_words(each.max_memory)});

@@ -35,7 +35,5 @@ struct memory_note {
 /// Returns the notes as `self` sees them, at that feature level.
 [[nodiscard]] std::vector<memory_note> memory_notes(const memory_reports& nodes, peer_id self, feature_level level);
 
-/// From this feature level on, a cache's limit is at most `memory_report::cache_limit`.
-inline constexpr feature_level cache_limit_level = 4;
 
 } // namespace troupe::resp

@@ -2,6 +2,8 @@
 /// The number of this release. The top CMakeLists.txt reads it from here for the packages.
 #pragma once
 
+#include "messages/features.hpp"
+
 #include <string_view>
 
 namespace troupe {
@@ -16,7 +18,7 @@ struct redis_version {
 
 /// Never 8, which would promise JSON and search.
 constexpr redis_version redis_version_at(unsigned level) {
-  return level >= 3 ? redis_version{"7.2.4", 0x070204} : redis_version{};
+  return has_feature(level, feature::newer_commands) ? redis_version{"7.2.4", 0x070204} : redis_version{};
 }
 
 } // namespace troupe

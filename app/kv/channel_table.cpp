@@ -2,6 +2,7 @@
 
 #include "app/kv/command.hpp"
 #include "app/kv/sequence.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -84,7 +85,7 @@ bool channel_table::apply(std::string_view content, std::int64_t now, message_fe
     drop(id.node, is_known ? nullptr : feed);
   const auto present = nodes_.find(id.node);
   auto holder = present != nodes_.end() ? present->second.holder : std::nullopt;
-  if (!holder && level >= 3)
+  if (!holder && has_feature(level, feature::subscription_holders))
     holder = present != nodes_.end() ? id.node : free_holder(id.node);
   put_node({id, now + lease, holder});
   if (is_repeat)

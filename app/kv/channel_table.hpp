@@ -10,6 +10,7 @@
 #include "app/kv/message_feed.hpp"
 #include "app/kv/pattern_list.hpp"
 #include "app/kv/trie.hpp"
+#include "messages/features.hpp"
 
 #include <cstdint>
 #include <map>
@@ -34,7 +35,7 @@ public:
 
   /// Executes the content of `opcode::subscriptions`. A repeat only renews the lease, and an entry out of turn does
   /// nothing. Returns false, and changes nothing, if `content` is malformed. `level` is the entry's feature level.
-  bool apply(std::string_view content, std::int64_t now, message_feed* feed, unsigned level = 2);
+  bool apply(std::string_view content, std::int64_t now, message_feed* feed, unsigned level = feature::pubsub);
   /// Drops the nodes whose lease has ended.
   void expire(std::int64_t now, message_feed* feed) {
     if (next_due_ != 0 && now > next_due_) [[unlikely]]

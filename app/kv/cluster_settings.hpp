@@ -50,8 +50,6 @@ enum class eviction_policy : std::uint8_t {
 inline constexpr std::array<std::string_view, 8> eviction_policy_names{
     "noeviction",   "allkeys-lru",  "allkeys-lfu",     "allkeys-random",
     "volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"};
-/// The feature level that eviction needs.
-inline constexpr unsigned eviction_level = 3;
 
 /// Returns nothing if the name is unknown. Ignores case.
 [[nodiscard]] std::optional<eviction_policy> eviction_policy_of(std::string_view name);

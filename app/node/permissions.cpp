@@ -2,6 +2,7 @@
 
 #include "app/node/missing_commands.hpp"
 #include "app/protocol/reply_writer.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 
@@ -57,7 +58,7 @@ std::string denial::words_for(std::string_view user, bool is_verbose) const {
 std::string denial::error_for(std::string_view user, feature_level level) const {
   if (!error.empty())
     return error;
-  if (level >= commands::redis_7_2_level)
+  if (has_feature(level, feature::redis_7_2))
     return "NOPERM " + words_for(user);
   if (reason == "command")
     return "NOPERM this user has no permissions to run the '" + object + "' command";

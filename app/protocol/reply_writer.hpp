@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/protocol/reply.hpp"
+#include "messages/features.hpp"
 #include "messages/memory_shortage.hpp"
 
 #include <algorithm>
@@ -14,8 +15,6 @@
 
 namespace troupe::commands {
 
-/// From this feature level on, results are those of Redis 7.2 where 7.0 differs.
-inline constexpr unsigned redis_7_2_level = 4;
 
 /// Ends a command whose reply would be larger than one may be.
 struct reply_too_large {};
@@ -35,7 +34,7 @@ public:
 
   [[nodiscard]] bool resp3() const { return resp3_; }
   /// Sets the feature level, which decides the digits of `real` and some words.
-  void set_level(unsigned level) { is_7_2_ = level >= redis_7_2_level; }
+  void set_level(unsigned level) { is_7_2_ = has_feature(level, feature::redis_7_2); }
   /// Returns whether replies are to be those of Redis 7.2.
   [[nodiscard]] bool is_7_2() const { return is_7_2_; }
 

@@ -6,6 +6,7 @@
 #include "app/commands/subcommands.hpp"
 #include "app/scripts/script_commands.hpp"
 #include "app/scripts/shebang.hpp"
+#include "messages/features.hpp"
 #include "troupe/evaluation_watch.hpp"
 
 #include <algorithm>
@@ -273,7 +274,7 @@ private:
   interpreter& lua_;
   script_commands& host_;
   std::uint64_t cache_bytes_;
-  bool is_long_level_ = c_.all.context().level >= commands::long_scripts_level;
+  bool is_long_level_ = has_feature(c_.all.context().level, feature::long_scripts);
   const kv::script_catalog& catalog_ = request_.attached != nullptr ? request_.attached->catalog : c_.all.scripts();
   bool is_read_only_ = false;
 };

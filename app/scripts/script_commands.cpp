@@ -4,6 +4,7 @@
 #include "app/kv/hash.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/store/waiting_calls.hpp"
+#include "messages/features.hpp"
 #include "troupe/evaluation_watch.hpp"
 
 #include <algorithm>
@@ -56,7 +57,7 @@ std::uint64_t draw_seed(const commands::call& c, commands::script_request& reque
 }
 
 void script_commands::begin(std::optional<kv::script_flags> flags, bool is_read_only_command, command_words keys) {
-  declared_ = outer_.has_level(commands::redis_7_2_level) ? command_words{} : keys;
+  declared_ = outer_.has_level(feature::redis_7_2) ? command_words{} : keys;
   const bool never_writes = (flags.value_or(0) & kv::no_writes) != 0;
   only_reads_ = is_read_only_command || never_writes;
   ignores_full_memory_ = flags.has_value();
@@ -85,12 +86,12 @@ std::string script_commands::why_refused(const commands::command& row, command_w
   if (row.has(noscript | audited | alone) && !returns_at_once)
     return std::string{not_from_script};
   if (const auto needed = row.level_for(arguments);
-      needed >= commands::newer_commands_level && !outer_.has_level(needed))
+      has_feature(needed, feature::newer_commands) && !outer_.has_level(needed))
     return "ERR this command needs feature level " + std::to_string(needed)
         + "; upgrade every member, and run troupe upgrade finish";
   if (const auto denied = user_.check(row, arguments)) {
     request_.effects.note_denial({denied->reason, denied->object});
-    if (outer_.has_level(commands::redis_7_2_level))
+    if (outer_.has_level(feature::redis_7_2))
       return "ERR ACL failure in script: " + denied->words_for(request_.user);
     return std::string{"ERR The user executing the script "}.append(denial_words(denied->reason));
   }

@@ -4,6 +4,7 @@
 #include "app/node/memory_plan.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/store/memory_entry.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -44,7 +45,7 @@ bool is_known_to_have_limits(const node_state& node, std::uint64_t group) {
 
 void eviction_watch::note_statistics() {
   const auto& stores = node_.stores;
-  if (!stores.read_samples.empty() && !upkeep_.leads(root_store) && node_.level >= kv::eviction_level && node_.has_peer)
+  if (!stores.read_samples.empty() && !upkeep_.leads(root_store) && has_feature(node_.level, feature::eviction) && node_.has_peer)
     submissions_.add(root_store, operation::query, {}, commands::reads_query(stores.read_samples, node_.store_time));
   std::erase_if(groups_, [&](const auto& each) {
     return std::ranges::count(stores.accounts, each.first, &memory_account::group) == 0;
@@ -239,7 +240,7 @@ bool eviction_watch::awaits_first_limits() {
   if (node_.shards->view)
     owners = node_.shards->view->map->owners;
   const bool is_founding = !node_.waits_for.empty() || std::ranges::count(owners, no_group) > 0;
-  if (!is_founding && std::max(node_.level, node_.promised) < commands::memory_room_level) {
+  if (!is_founding && !has_feature(std::max(node_.level, node_.promised), feature::memory_budget)) {
     first_limits_due_.reset();
     return false;
   }

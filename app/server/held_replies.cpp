@@ -5,6 +5,7 @@
 #include "app/store/effects.hpp"
 #include "app/store/key_changes.hpp"
 #include "app/store/transaction.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 namespace troupe::resp {
@@ -70,7 +71,7 @@ void held_replies::hold(const operation_outcome& ended, feature_level level) {
   if (const auto session = entries.empty() ? std::nullopt : session_of(ended.content)) {
     in_session = publish_once(std::string{*session}, ended.store, entries);
     entries.assign(1, in_session);
-    error = level >= 3 ? unconfirmed_in_session : unconfirmed_for_good;
+    error = has_feature(level, feature::stored_messages) ? unconfirmed_in_session : unconfirmed_for_good;
   }
   const auto completions = commands::take_completions(answer, ended.content);
   if (!completions.empty())

@@ -5,6 +5,7 @@
 #include "app/health/group_health.hpp"
 #include "app/node/memory_plan.hpp"
 #include "app/store/memory_entry.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -141,7 +142,7 @@ void memory_watch::measure() {
       || own.is_guard_first() != last.is_guard_first() || own.wanted != 0 || last.wanted != 0 || has_new_group
       || own.margin != last.margin || own.limit != last.limit;
   out_.add(action::report_memory{std::make_shared<const memory_report>(own), is_urgent});
-  if (node_.level < commands::memory_room_level)
+  if (!has_feature(node_.level, feature::memory_budget))
     return;
   renew();
   // The leader has anticipated its limits, and they may have been lost.
@@ -161,7 +162,7 @@ void memory_watch::log_settings(const memory_report& own, bool is_limit_new) {
     warn("event=memory_limit_too_high max_bytes=" + std::to_string(own.max_memory)
              + " allowed_bytes=" + std::to_string(own.allowed),
          "the process needs twice its maxmemory; give it more memory, or lower maxmemory");
-  if (limit_ != 0 && is_full_ && std::max(node_.level, node_.promised) < kv::eviction_level
+  if (limit_ != 0 && is_full_ && !has_feature(std::max(node_.level, node_.promised), feature::eviction)
       && node_.settings.now().policy != kv::eviction_policy::noeviction && !std::exchange(has_warned_of_level_, true))
     warn("event=eviction_needs_level",
          "eviction needs feature level 3; upgrade every member, and run troupe upgrade finish");
@@ -197,7 +198,7 @@ memory_report memory_watch::make_report() const {
   if (limit_ != 0 && own.limit < node_.least_memory_limit) { // Such a limit is a slip, or meant to stop all writes.
     own.needed = node_.least_memory_limit;
     own.used += own.limit + 1;
-  } else if (limit_ != 0 && is_cache && own.allowed != 0 && node_.level >= cache_limit_level) {
+  } else if (limit_ != 0 && is_cache && own.allowed != 0 && has_feature(node_.level, feature::cache_limit)) {
     own.limit = std::min(own.limit, own.cache_limit);
   }
   const auto margins = is_cache ? cache_margin_factor * (node_.shards ? 2 : 1) : 1;
@@ -212,10 +213,10 @@ memory_report memory_watch::make_report() const {
 }
 
 void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) {
-  const bool has_room_level = node_.level >= commands::memory_room_level;
+  const bool has_room_level = has_feature(node_.level, feature::memory_budget);
   const bool is_limited = own.limit != 0 && (has_room_level || !own.is_backstop);
   const bool sets_mark = !node_.shards && !has_room_level;
-  if (sets_mark && (!upkeep_.leads(root_store) || node_.level < 1))
+  if (sets_mark && (!upkeep_.leads(root_store) || !has_feature(node_.level, feature::oom_flag)))
     return;
   const bool was_full = sets_mark ? node_.is_memory_full() : is_full_;
   const bool is_refusing = std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.is_full(); });
@@ -374,7 +375,7 @@ std::string memory_watch::explain(std::string_view error) {
 }
 
 void memory_watch::renew() {
-  if (!began_at_ || node_.level < commands::memory_room_level)
+  if (!began_at_ || !has_feature(node_.level, feature::memory_budget))
     return;
   const auto all = groups();
   std::erase_if(sent_, [&](const auto& each) { return std::ranges::count(all, each.first, &known_group::id) == 0; });

@@ -1,5 +1,6 @@
 #include "app/server/report_watch.hpp"
 
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 #include "messages/numbers.hpp"
 
@@ -36,7 +37,7 @@ void report_watch::submit_wishes() {
   const auto due = unsent_ & ~under_way_;
   if (due.none() || node_.now < retry_at_)
     return;
-  if (node_.level < commands::shard_reports_level) { // It lags after a restart.
+  if (!has_feature(node_.level, feature::shard_reports)) { // It lags after a restart.
     retry_at_ = node_.now + retry_pause;
     return;
   }
@@ -102,7 +103,7 @@ void report_watch::receive(const commands::report_record& record) {
     for (kv::command_reader parts{record.content}; const auto channel = parts.next();) {
       const auto payload = parts.next().value_or("");
       const auto key = channel->starts_with("__keyspace@") ? channel->substr(channel->find(':') + 1) : payload;
-      const bool is_own = node_.level < 4 || node_.slots.master_of(shard_of(slot_of(key))).value() == node_.home.node;
+      const bool is_own = !has_feature(node_.level, feature::events_at_master) || node_.slots.master_of(shard_of(slot_of(key))).value() == node_.home.node;
       (is_own ? next_.events : next_.events_of_others).publish(channel_kind::plain, *channel, payload);
     }
     return;

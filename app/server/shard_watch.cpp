@@ -2,6 +2,7 @@
 
 #include "app/health/group_health.hpp"
 #include "app/store/memory_entry.hpp"
+#include "messages/features.hpp"
 #include "messages/numbers.hpp"
 
 #include <algorithm>
@@ -30,7 +31,7 @@ void shard_watch::receive(const sharding::shard_news& news) {
   std::map<group_id, bool> led; // The groups that this node leads, and whether each needs a mark.
   for (const auto& [group, known] : view->leaders)
     if (known.leader.value() == node_.home.node)
-      led[group] = node_.level < commands::memory_room_level && has_full_member(*view, group);
+      led[group] = !has_feature(node_.level, feature::memory_budget) && has_full_member(*view, group);
   for (store_id shard = 0; shard < shard_count; ++shard) {
     const auto group = led.find(view->groups[shard]);
     const bool leads = group != led.end();

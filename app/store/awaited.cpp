@@ -7,6 +7,7 @@
 #include "app/kv/values.hpp"
 #include "app/protocol/numbers.hpp"
 #include "app/store/waiting_calls.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 
@@ -73,7 +74,7 @@ bool pop_for(call& c, const Pop& wanted, std::string_view key, std::vector<std::
 /// Redis 7.0 pops from the key that has changed. Redis 7.2 runs the whole command again.
 template <class Pop>
 bool serve_pop(call& c, const Pop& wanted, std::string_view changed, std::vector<std::string>& undo) {
-  const auto keys = c.has_level(redis_7_2_level) ? wanted.keys : call::words{&changed, 1};
+  const auto keys = c.has_level(feature::redis_7_2) ? wanted.keys : call::words{&changed, 1};
   return std::ranges::any_of(keys, [&](std::string_view key) { return pop_for(c, wanted, key, undo); });
 }
 
@@ -157,7 +158,7 @@ std::vector<std::string> awaited_keys(const call& c) {
 
 bool serve_from(call& c, std::string_view key, std::vector<std::string>& undo) {
   const auto wanted = awaited_kind(c);
-  if (wanted == kv::kind::stream && !c.has_level(redis_7_2_level))
+  if (wanted == kv::kind::stream && !c.has_level(feature::redis_7_2))
     return read_from(c, key);
   const auto* found = c.db.find(key);
   if ((found == nullptr || found->what() != wanted) && !c.is(0, "xreadgroup"))

@@ -10,7 +10,6 @@
 
 namespace troupe::commands {
 
-inline constexpr feature_level shard_reports_level = 3;
 
 /// What a node wants of every shard. Its entry is `opcode::reports`, and these numbers as one argument.
 struct report_wishes {

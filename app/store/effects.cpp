@@ -5,6 +5,7 @@
 #include "app/kv/fork_budget.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/store/transaction.hpp"
+#include "messages/features.hpp"
 #include "messages/memory_account.hpp"
 #include "messages/mutant.hpp"
 
@@ -132,7 +133,7 @@ evaluation aborted(kv::databases& all, std::string_view error, std::int64_t held
 
 /// Returns what the reply to a script's command may take. A write may end there, so all replicas need the same bound.
 std::size_t room_for_inner_reply(kv::databases& all) {
-  return all.context().level >= long_scripts_level ? std::size_t{256} << 20 : kv::max_answer_bytes;
+  return has_feature(all.context().level, feature::long_scripts) ? std::size_t{256} << 20 : kv::max_answer_bytes;
 }
 
 /// Executes a step that is no reply.
@@ -189,7 +190,7 @@ std::optional<std::size_t> count_scripts(kv::command_reader steps, std::string& 
 
 /// With pieces, a script's reply may exceed the limit of other replies.
 void write_script_reply(call& c, std::string_view reply) {
-  if (c.all.context().level >= long_scripts_level)
+  if (has_feature(c.all.context().level, feature::long_scripts))
     c.reply.out() += reply;
   else
     c.reply.raw(reply);
@@ -369,7 +370,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
     return aborted(fork.all, "ERR command could not be decoded; nothing was done");
   if (limits.is_overdue) // Nothing has run, so the fork stays of use.
     return {aborted(fork.all, waited_too_long).content};
-  const bool is_long_level = fork.all.context().level >= long_scripts_level;
+  const bool is_long_level = has_feature(fork.all.context().level, feature::long_scripts);
   const auto guard = guard_of(fork);
   script_request request{*asked.user, fork.users,           microseconds,
                          limits,      effect_log{fork.all}, {asked.wishes, limits.bytes}};
@@ -451,7 +452,7 @@ bool apply_effects(const effect_target& store, std::string_view content, std::st
   }
   if (store.held_up != nullptr)
     *store.held_up = held_up;
-  if (!completed.empty() && store.all.context().is_shard && store.all.context().level >= long_scripts_level)
+  if (!completed.empty() && store.all.context().is_shard && has_feature(store.all.context().level, feature::long_scripts))
     kv::append_argument(out.append(completed_mark), completed);
   if (!shown.empty())
     kv::append_argument(out.append(shown_mark), shown);

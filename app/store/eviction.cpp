@@ -2,6 +2,7 @@
 
 #include "app/kv/command.hpp"
 #include "app/protocol/reply.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -225,7 +226,7 @@ bool apply_evict_entry(kv::databases& all, const memory_limits& limits, std::int
     if (each.database >= kv::databases::count)
       return false;
   }
-  if (!in.complete() || all.context().level < kv::eviction_level)
+  if (!in.complete() || !has_feature(all.context().level, feature::eviction))
     return false;
   const auto policy = policy_in_force(all, limits.policy);
   for (std::size_t i = 0; i < victims.size() && policy != eviction_policy::noeviction && room < wanted_room; ++i) {

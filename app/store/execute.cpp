@@ -5,6 +5,7 @@
 #include "app/kv/command.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/sequence.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -205,7 +206,7 @@ void execute(kv::databases& all, const call_header& header, command_words argume
   const bool was_no_touch = std::exchange(all.context().is_no_touch, header.is_no_touch);
   const auto own_level = all.context().level;
   if (header.is_7_2 && !is_entry)
-    all.context().level = std::max(own_level, redis_7_2_level);
+    all.context().level = std::max(own_level, feature::redis_7_2);
   execute(all, row, header, arguments, is_entry, out, most_bytes, may_wait);
   all.context().level = own_level;
   all.context().is_no_touch = was_no_touch;
@@ -240,11 +241,11 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
     if (row.is_pure_read() && !may_wait && (!all.context().is_reply_replicated || all.context().is_in_script))
       present.reply.guard_by(all.context().memory_before,
                              (is_entry || all.context().is_shard) && !all.context().is_in_script);
-    if (header.limits && all.context().level >= 2)
+    if (header.limits && has_feature(all.context().level, feature::logged_hash_limits))
         [[unlikely]] // Only limits in the entry are the same at all replicas.
       present.small_hash_bytes =
           std::clamp<std::uint64_t>(header.limits->hash_bytes, kv::field_map::small_bytes, 0xffff);
-    if (!is_entry || all.context().level >= limited_work_level)
+    if (!is_entry || has_feature(all.context().level, feature::limited_work))
       present.limit_work(row);
     if (auto* work = all.context().transaction_work; work != nullptr && row.is_write()) [[unlikely]]
       run_in_transaction(row, present, *work);

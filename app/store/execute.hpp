@@ -26,15 +26,11 @@ struct call_header {
   /// For writes: the limits that decide OBJECT ENCODING. If unset, the executing replica uses its own limits.
   std::optional<kv::encoding_limits> limits;
   bool is_no_touch = false; ///< The command is no use of the keys that it only reads.
-  /// For queries: `redis_7_2_level` is in force. A store knows no level until it applies an entry.
+  /// For queries: `feature::redis_7_2` is in force. A store knows no level until it applies an entry.
   bool is_7_2 = false;
 };
 
-/// Older releases cannot decode `call_header::is_no_touch`.
-inline constexpr feature_level no_touch_level = 4;
 
-/// From this feature level on, entries are subject to `call::spend`, and only one node runs the reads of a transaction.
-inline constexpr feature_level limited_work_level = 2;
 
 /// The maximum size of an encoded header.
 inline constexpr std::size_t most_header_bytes = 72;

@@ -1,6 +1,7 @@
 #include "app/store/memory_entry.hpp"
 
 #include "app/kv/command.hpp"
+#include "messages/features.hpp"
 
 namespace troupe::commands {
 
@@ -30,7 +31,7 @@ bool apply_memory_entry(kv::databases& all, memory_account& account, std::string
   const auto kind = in.next<limits_kind>();
   const auto group = in.next();
   const auto limits = take_limits(in);
-  if (!in.complete() || all.context().level < memory_room_level
+  if (!in.complete() || !has_feature(all.context().level, feature::memory_budget)
       || (kind != limits_kind::renewal && kind != limits_kind::proposal))
     return false;
   // The entry follows its shard, which may have moved to another group meanwhile.

@@ -34,7 +34,7 @@ script_wishes take_wishes(std::string_view& content) {
 script_report::script_report(script_wishes wishes, std::size_t entry_bytes)
     : wishes_{wishes}, key_room_{std::min(most_bytes, entry_bytes / 16)}, command_room_{key_room_} {}
 
-// Redis 7.0 tracks the declared keys at each read. From `redis_7_2_level` on, `declared` is empty.
+// Redis 7.0 tracks the declared keys at each read. From `feature::redis_7_2` on, `declared` is empty.
 void script_report::note(const command& row, std::uint8_t database, command_words arguments, command_words declared,
                          effect_log& to) {
   if (wishes_.commands && !row.has(admin | skip_monitor))

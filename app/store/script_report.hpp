@@ -17,13 +17,12 @@ namespace troupe::commands {
 
 class effect_log;
 
-/// What a request asks for. Either needs `script_report_level`.
+/// What a request asks for. Either needs `feature::script_reports`.
 struct script_wishes {
   bool reads = false;
   bool commands = false;
   bool accepts_repeats = false; ///< Loading a library again, with the same code, is no error.
 };
-inline constexpr feature_level script_report_level = 3;
 
 /// Appends the letter `k` for reads, `o` for commands, and `r` for repeats. No opcode has these values.
 void append_wishes(std::string& out, script_wishes wishes);

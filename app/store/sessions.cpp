@@ -9,6 +9,7 @@
 #include "app/store/execute.hpp"
 #include "app/store/transaction.hpp"
 #include "app/store/waiting_calls.hpp"
+#include "messages/features.hpp"
 #include "messages/memory_account.hpp"
 #include "messages/mutant.hpp"
 
@@ -22,8 +23,6 @@ namespace {
 
 constexpr std::size_t u64_bytes = 8;
 constexpr std::size_t session_head_bytes = 2 * u64_bytes;
-/// From this level on, a shard's row holds the command's messages ahead of the reply. A retry returns them again.
-constexpr feature_level stored_messages_level = 3;
 /// Precedes each message in a row. No reply begins with it.
 constexpr char stored_message = '^';
 
@@ -130,7 +129,7 @@ private:
 class message_recorder {
 public:
   explicit message_recorder(kv::apply_context& context) : context_{context}, outer_{context.feed} {
-    if (context.is_shard && context.level >= stored_messages_level)
+    if (context.is_shard && has_feature(context.level, feature::stored_messages))
       context.feed = &own_;
   }
   message_recorder(const message_recorder&) = delete;
@@ -252,7 +251,7 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
   all.context().is_refused = false;
   wrapped->execute(all, out);
   const auto messages = recorder.finish();
-  if (all.context().is_refused && all.context().level >= strict_room_level && !TROUPE_MUTANT(N18))
+  if (all.context().is_refused && has_feature(all.context().level, feature::strict_memory_budget) && !TROUPE_MUTANT(N18))
     return true;
   if (const auto bytes = out.size() - before; wrapped->is_pure_read() && bytes > small_reply_bytes
       && bytes <= most_reply_bytes && static_cast<std::int64_t>(bytes) > room) {

@@ -9,6 +9,7 @@
 #include "app/store/transaction.hpp"
 #include "app/store/watching.hpp"
 #include "messages/allocation_meter.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -231,7 +232,7 @@ evaluation store::evaluate(const command& request, const evaluation_limits& limi
     return {std::string{request.content}, true};
   auto content = request.content;
   const auto author = request.content.substr(0, commands::take_author(content) ? commands::author_bytes : 0);
-  if (request.level >= commands::long_scripts_level && limits.mark == request_mark::missing && !limits.is_overdue
+  if (request.level >= feature::long_scripts && limits.mark == request_mark::missing && !limits.is_overdue
       && commands::has_first_call(all_.scripts(), *listeners_.scripts, content.substr(1)))
     return {.content = {}, .wants_mark = true};
   begin_entries();
@@ -458,7 +459,7 @@ bool store::execute(opcode code, command_reader& arguments, bool is_entry, std::
     if (listeners_.role != store_listeners::root)
       return false;
     commands::find_script_code(all_.scripts(), arguments.next().value_or(""), out);
-    if (is_entry && all_.context().level >= commands::long_scripts_level && !arguments.ended()) {
+    if (is_entry && all_.context().level >= feature::long_scripts && !arguments.ended()) {
       forget_old_changes();
       all_.use_new_forms();
       commands::note_completions(all_.scripts(), arguments.rest());

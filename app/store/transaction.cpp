@@ -6,6 +6,7 @@
 #include "app/kv/sequence.hpp"
 #include "app/protocol/reply_writer.hpp"
 #include "app/store/execute.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -181,7 +182,7 @@ bool execute_transaction(kv::databases& all, std::string_view content, std::stri
     return true;
   }
   // Below the level, a read's reply takes room from later writes. So every replica has to build it.
-  const bool runs_reads_apart = all.context().level >= limited_work_level;
+  const bool runs_reads_apart = has_feature(all.context().level, feature::limited_work);
   const bool is_reply_replicated = all.context().is_reply_replicated;
   all.context().is_reply_replicated = is_reply_replicated || !runs_reads_apart;
   std::uint64_t work = 0;

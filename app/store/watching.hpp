@@ -20,8 +20,6 @@
 
 namespace troupe::commands {
 
-/// From this feature level on, WATCH registers its keys in the `kv::watch_table`.
-inline constexpr feature_level exact_watch_level = 3;
 
 /// The limits of that table. The entry carries one of them, so that all replicas and forks use the same.
 inline constexpr std::size_t most_watched_keys = 200'000;

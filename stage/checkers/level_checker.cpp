@@ -1,6 +1,7 @@
 #include "stage/checkers/level_checker.hpp"
 
 #include "messages/feature_level.hpp"
+#include "messages/features.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -27,7 +28,7 @@ void level_checker::applies(peer_id node, log_index index, feature_level level, 
     return; // The promises were checked when the first node applied it.
   last = index;
   for (const auto& [id, member] : members.members)
-    if (level > 1 && !member.is_invited() && promises_[member.disk] < level)
+    if (has_feature(level, feature::level_entries) && !member.is_invited() && promises_[member.disk] < level)
       return fail("node " + text(id) + " has not promised that level");
 }
 

@@ -1,5 +1,6 @@
 #include "stage/cluster/levels.hpp"
 
+#include "messages/features.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/world.hpp"
 
@@ -37,7 +38,7 @@ level_parts stage_levels::at_start(peer_id id) {
     const auto supported = world_.program().choose(id, of(id).promised);
     return {{.own = {supported, world_.files(id).promised_level()}, .wanted = supported}, promises_};
   }
-  const feature_level lowest = world_.is_sharded() ? 2 : 1;
+  const feature_level lowest = world_.is_sharded() ? feature::shards : 1;
   const bool is_downgraded = world_.faults().at(id).downgrades > 0 && of(id).promised <= lowest;
   const auto supported = is_downgraded ? lowest : world_.knobs().supported_level;
   return {{.own = {supported, world_.files(id).promised_level()},
@@ -106,7 +107,7 @@ void stage_levels::report(peer_id from, peer_id to) {
 // The log does not name the founders' disks.
 void stage_levels::check(peer_id id, const command& what) {
   const auto level = with_version(what.level, what.version);
-  if (level > 1 && !checker_.has_seen(level))
+  if (has_feature(level, feature::level_entries) && !checker_.has_seen(level))
     world_.marks().hit(sometimes::level_raised);
   const auto& members = world_.checker().committed_members_at(what.index);
   checker_.applies(id, what.index, level, members.version > 0 ? members : world_.members().founders());

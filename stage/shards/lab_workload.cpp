@@ -1,5 +1,6 @@
 #include "stage/shards/lab_workload.hpp"
 
+#include "messages/features.hpp"
 #include "messages/numbers.hpp"
 #include "messages/text.hpp"
 
@@ -82,14 +83,14 @@ public:
       execute(write);
       return {std::string{request.content}};
     }
-    if (request.level >= 3 && limits.mark == request_mark::missing)
+    if (has_feature(request.level, feature::long_scripts) && limits.mark == request_mark::missing)
       return {.content = {}, .wants_mark = true};
     if (limits.mark == request_mark::own && !runs_->note_run(write))
       *trouble_ = "I37: a marked request of shard " + text(write.shard.value_or(0)) + " was evaluated twice";
     write.what = lab_operation::evaluated;
     auto content = lab_content(write, state_.count);
     execute(write);
-    return {.content = std::move(content), .may_split = request.level >= 3};
+    return {.content = std::move(content), .may_split = has_feature(request.level, feature::long_scripts)};
   }
 
 private:

@@ -1,6 +1,7 @@
 #include "stage/shards/repair_story.hpp"
 
 #include "actors/shards/recovery/repair_rules.hpp"
+#include "messages/features.hpp"
 #include "messages/text.hpp"
 #include "stage/shards/lab_workload.hpp"
 
@@ -190,7 +191,7 @@ private:
 run_result play_repair(std::uint64_t seed) {
   auto knobs = plain_knobs(seed % 2 == 0 ? 5 : 7);
   knobs.shards = sharding::setup{{.shards = 14}, nullptr};
-  knobs.wanted_level = 3;
+  knobs.wanted_level = feature::unsafe_recovery;
   knobs.wall_clocks = true;
   return play(seed, {.knobs = knobs, .crash_image_every = 20'000}, make_lab_workload,
               [](stage_world& world) { repair_story{world}.play(); });

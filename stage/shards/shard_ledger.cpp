@@ -1,5 +1,6 @@
 #include "stage/shards/shard_ledger.hpp"
 
+#include "messages/features.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -39,7 +40,7 @@ void shard_ledger::note_command(shard_id shard, std::size_t generation, operatio
     fail("I30", "follows a gap");
   if (!history.empty() && applied.leader_time < std::get<1>(history.back()))
     fail("I30", "has an earlier time than the one before it");
-  if (applied.level < (history.empty() ? 2 : std::get<2>(history.back())))
+  if (applied.level < (history.empty() ? feature::shards : std::get<2>(history.back())))
     fail("I30", "has a lower feature level than the shard");
   if (const auto by = senders_.extract(id);
       by && generation == record.served && std::exchange(record.last_commands[by.mapped()], id) > id)

@@ -1,6 +1,7 @@
 #include "stage/shards/shard_operator.hpp"
 
 #include "actors/shards/map/controller.hpp"
+#include "messages/features.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/world.hpp"
 
@@ -48,7 +49,7 @@ void shard_operator::drain(peer_id id, peer_id at) {
   const auto holds_it = [&](group_id group) { return world_.group(group).founders().find(id) != nullptr; };
   if (std::ranges::none_of(world_.shards().map().configuration.joined, holds_it))
     return;
-  if (world_.knobs().wanted_level < sharding::planning_level || world_.chance().chance(30)) // The level may be lower.
+  if (!has_feature(world_.knobs().wanted_level, feature::shard_plans) || world_.chance().chance(30)) // The level may be lower.
     return ask(at, {.nodes = staying_nodes(100)});
   std::vector<peer_id> leaving{id};
   for (const auto& [other, member] : world_.members().committed().members)

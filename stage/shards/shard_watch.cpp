@@ -1,6 +1,7 @@
 #include "stage/shards/shard_watch.hpp"
 
 #include "actors/shards/group/root_machine.hpp"
+#include "messages/features.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/node_workload.hpp"
 #include "stage/cluster/world.hpp"
@@ -161,7 +162,7 @@ void shard_watch::note_given_up(const shard_map& map) {
 
 void shard_watch::judge_plan(const command& applied, const shard_map& map) {
   auto& judge = world_.runtime().judge();
-  if (applied.level < sharding::planning_level)
+  if (!has_feature(applied.level, feature::shard_plans))
     judge.fail("I43: a plan is logged at feature level " + text(applied.level));
   auto before = map_;
   before.configuration.wanted.resize(map.owners.size()); // Before the first command there is no map.

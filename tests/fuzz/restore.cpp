@@ -3,6 +3,7 @@
 #include "app/commands/rdb/dump_bytes.hpp"
 #include "app/kv/stream.hpp"
 #include "app/store/execute.hpp"
+#include "messages/features.hpp"
 #include "tests/fuzz/input.hpp"
 #include "tests/fuzz/replies.hpp"
 
@@ -17,7 +18,7 @@ class machine {
 public:
   std::string ask(const std::vector<std::string_view>& arguments) {
     all_.begin_entry(++index_, 1'700'000'000'000);
-    all_.context().level = commands::newer_commands_level;
+    all_.context().level = feature::newer_commands;
     std::string reply;
     commands::execute(all_, {}, arguments, true, reply);
     std::string_view rest{reply};

@@ -1,6 +1,7 @@
 #include "actors/shards/routing/cluster_picture.hpp"
 #include "actors/shards/map/placement_rules.hpp"
 #include "actors/shards/map/placer.hpp"
+#include "messages/features.hpp"
 #include "stage/shards/healing_story.hpp"
 #include "stage/shards/placement_checker.hpp"
 #include "tests/shards/lab_cluster.hpp"
@@ -16,7 +17,7 @@ namespace {
 struct placed_cluster {
   /// Each letter is a node with its zone, and `-` is a node without one.
   explicit placed_cluster(std::string_view zones, std::optional<duration> repair_after = std::chrono::seconds{60},
-                          feature_level level = planning_level)
+                          feature_level level = feature::shard_plans)
       : leader{shard_options{.repair_after = repair_after}}, levels{level, {level, level}} {
     facts.bytes.assign(256, 1000);
     add(zones);

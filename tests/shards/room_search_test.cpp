@@ -1,4 +1,5 @@
 #include "actors/shards/map/placer.hpp"
+#include "messages/features.hpp"
 #include "stage/shards/placement_checker.hpp"
 #include "tests/support/seeds.hpp"
 #include "troupe/dice.hpp"
@@ -110,7 +111,7 @@ struct tight_cluster {
     for (std::size_t node = 0; node < zones.size(); ++node)
       facts.nodes.at(peer_id{node + 1}).room = limits[node] - std::min(limits[node], used(held, node));
     const auto before = root.map();
-    const level_state levels{planning_level, {planning_level, planning_level}};
+    const level_state levels{feature::shard_plans, {feature::shard_plans, feature::shard_plans}};
     const auto out = leader.step(before, roster, facts, levels, now += std::chrono::seconds{1});
     blocked = out.blocked.why;
     if (out.command.empty())

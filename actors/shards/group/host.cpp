@@ -1,6 +1,7 @@
 #include "actors/shards/group/host.hpp"
 
 #include "messages/allocation_meter.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 #include <algorithm>
@@ -129,7 +130,7 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
     return ruling.old_reply != nullptr ? answers.add(*ruling.old_reply) : add_verdict(answers, verdict::out_of_turn);
   auto& reply = *ruling.new_reply;
   reply += static_cast<char>(verdict::executed);
-  const bool is_bounded = header.level >= bounded_replies_level;
+  const bool is_bounded = has_feature(header.level, feature::bounded_replies);
   bool is_repeatable = false;
   auto* shard = serving(header);
   if (TROUPE_MUTANT(H1) && shard == nullptr && shards_.at(header.shard).is_owned())
@@ -168,7 +169,7 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
 }
 
 void host::expire_replies() {
-  if (std::ranges::any_of(shards_, [](const auto& each) { return each.level() >= bounded_replies_level; }))
+  if (std::ranges::any_of(shards_, [](const auto& each) { return has_feature(each.level(), feature::bounded_replies); }))
     replies_.expire(parts_.around.now());
 }
 
@@ -273,7 +274,7 @@ void host_meter::visit(state_machine& machine) {
 
 // Below level 3, a shard may have come from a group that was ahead.
 void host::note_level(const hosted_shard& shard, const command& entry) {
-  if (offset_ || shard.level() < set_back_level || !shard.machine()->time_offset()) [[likely]]
+  if (offset_ || !has_feature(shard.level(), feature::shard_time_set_back) || !shard.machine()->time_offset()) [[likely]]
     return;
   offset_ = 0;
   for (auto& each : shards_)
@@ -421,7 +422,7 @@ private:
 std::unique_ptr<state_view> host::save() {
   std::string head;
   const bool has_levels = offset_ || account_.is_set
-      || std::ranges::any_of(shards_, [](const auto& each) { return each.level() > first_shard_level; });
+      || std::ranges::any_of(shards_, [](const auto& each) { return each.level() > feature::shards; });
   const auto format = has_levels ? host_format::with_levels : host_format::without_levels;
   put_numbers(head, account_.is_set ? host_format::with_account : format, shards_.size());
   replies_.save(head);

@@ -2,6 +2,7 @@
 
 #include "actors/shards/map/planner.hpp"
 #include "messages/feature_level.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 
 #include <optional>
@@ -37,7 +38,7 @@ std::uint64_t hosted_shard::arrived_bytes() const {
 
 move_report hosted_shard::report() const {
   const auto state = machine_ ? machine_->state_hash().value_or(0) : 0;
-  return {move_, phase_, attempt_, parts_, epoch_, count_, state + (level_ - first_shard_level)};
+  return {move_, phase_, attempt_, parts_, epoch_, count_, state + (level_ - feature::shards)};
 }
 
 std::uint64_t hosted_shard::hash() const {
@@ -110,7 +111,7 @@ bool hosted_shard::set_time_back(std::int64_t time) {
   const auto offset = time_ - time;
   if (offset <= machine_->time_offset().value_or(offset) + tolerance)
     return true;
-  raise_level(set_back_level);
+  raise_level(feature::shard_time_set_back);
   machine_->set_time_back(at_level({log_index{count_}, {}, time_, 0, {}}, level_), offset);
   if (export_)
     export_->record_set_back(time);
@@ -319,7 +320,7 @@ void hosted_shard::drop_state() {
   unfinished_ = {};
   count_ = parts_ = 0;
   time_ = 0;
-  level_ = first_shard_level;
+  level_ = feature::shards;
 }
 
 void hosted_shard::drop_export() {

@@ -5,6 +5,7 @@
 #include "actors/shards/group/arriving_view.hpp"
 #include "actors/shards/group/sections.hpp"
 #include "actors/shards/group/transfer.hpp"
+#include "messages/features.hpp"
 #include "messages/memory_account.hpp"
 #include "messages/program_version.hpp"
 
@@ -110,7 +111,7 @@ private:
   epoch_number epoch_ = 0;
   std::uint64_t count_ = 0;
   std::int64_t time_ = 0;
-  versioned_level level_ = first_shard_level;
+  versioned_level level_ = feature::shards;
 
   std::uint64_t move_ = 0;
   move_phase phase_ = move_phase::none;

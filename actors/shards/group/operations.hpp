@@ -9,6 +9,7 @@
 /// The steps of a move have epoch 0. Their content is a `move_step`, and their answer's is a `move_report`.
 #pragma once
 
+#include "messages/features.hpp"
 #include "messages/numbers.hpp"
 #include "messages/program_version.hpp"
 #include "troupe/shard_map.hpp"
@@ -26,13 +27,7 @@ using epoch_number = std::uint64_t;
   return move << 32 | 1;
 }
 
-/// Shards exist from this feature level on.
-inline constexpr feature_level first_shard_level = 2;
-/// From this level on, the time of a group and its shards can be set back.
-inline constexpr feature_level set_back_level = 3;
 
-/// From this level on, a group does not keep every reply.
-inline constexpr feature_level bounded_replies_level = 3;
 
 /// Never renumbered, and below `kinds_per_level`. docs/decisions/0032-shards.md describes the steps.
 enum class operation_kind : std::uint8_t {
@@ -78,7 +73,7 @@ struct operation_header {
   operation_kind kind = operation_kind::client;
   shard_id shard = 0;
   epoch_number epoch = 0;
-  feature_level level = first_shard_level; ///< Of a client's command or a receipt: the level at its sender.
+  feature_level level = feature::shards; ///< Of a client's command or a receipt: the level at its sender.
 };
 
 inline constexpr std::size_t most_header_bytes = 64;
@@ -88,7 +83,7 @@ inline void put_query_header(std::string& out, const operation_header& header) {
 }
 
 inline void put_entry_header(std::string& out, const operation_header& header, const command_number& by) {
-  const auto kind = static_cast<std::uint32_t>(header.kind) + kinds_per_level * (header.level - first_shard_level);
+  const auto kind = static_cast<std::uint32_t>(header.kind) + kinds_per_level * (header.level - feature::shards);
   put_numbers(out, kind, header.shard, header.epoch, by.node, by.start, by.number, by.number - by.oldest, by.is_resent);
 }
 

@@ -2,6 +2,7 @@
 
 #include "actors/shards/group/sections.hpp"
 #include "messages/feature_level.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 
@@ -66,7 +67,7 @@ void shard_export::record(std::int64_t time, std::string_view content, const mem
 }
 
 void shard_export::record_level(versioned_level level) {
-  if (level > first_shard_level)
+  if (level > feature::shards)
     record(-1, encode_level(level), {});
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/shards/group/operations.hpp"
+#include "messages/features.hpp"
 #include "messages/memory_account.hpp"
 #include "messages/program_version.hpp"
 #include "troupe/shards.hpp"
@@ -24,7 +25,7 @@ public:
   static constexpr std::int64_t set_back_mark = -2;
 
   shard_export(std::shared_ptr<state_machine> machine, std::uint64_t count, std::int64_t time, std::size_t part_bytes,
-               versioned_level level = first_shard_level);
+               versioned_level level = feature::shards);
 
   /// A part ends once its commands `took` 20 ms here, because the target's other shards wait while it replays one.
   void record(std::int64_t time, std::string_view content, duration took);
@@ -94,7 +95,7 @@ struct shard_build {
 struct end_of_view {
   std::uint64_t count = 0;
   std::int64_t time = 0;
-  versioned_level level = first_shard_level;
+  versioned_level level = feature::shards;
 };
 [[nodiscard]] end_of_view take_end_of_view(number_reader& in);
 

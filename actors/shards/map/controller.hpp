@@ -12,8 +12,6 @@ namespace troupe::sharding {
 /// Begins every command and query for the controller. All others of group 0 are the program's.
 inline constexpr std::string_view controller_mark = "\xff\xfeSH";
 
-/// From this level on, nodes log plans and pins. Release 0.3 would refuse both as malformed.
-inline constexpr feature_level planning_level = 3;
 
 inline constexpr std::string_view map_has_changed = "the shard map has changed meanwhile";
 

@@ -1,6 +1,7 @@
 #include "actors/shards/map/placer.hpp"
 
 #include "actors/shards/map/placement_rules.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 #include "messages/text.hpp"
 
@@ -71,7 +72,7 @@ placer::output placer::step(const shard_map& map, const membership& roster, cons
   const auto is_unknown = [&](const group_member& each) { return each.since > roster.version; };
   if (map.configuration.joined.empty() || std::ranges::any_of(members_with_shards(map), is_unknown))
     return deletion; // The roster and the map arrive apart. A member that the roster lacks would count as removed.
-  const bool plans = levels.in_force >= planning_level;
+  const bool plans = has_feature(levels.in_force, feature::shard_plans);
   auto out = plans ? repair(map, without_draining(facts, map)) : mend_ring(map, roster);
   const auto otherwise = [&out](output next) {
     if (out.command.empty())
@@ -127,8 +128,8 @@ bool placer::delay_repair(peer_id node) {
 
 placer::output placer::found(const shard_map& map, const membership& roster, const cluster_facts& facts,
                              const level_state& levels) {
-  const bool plans = levels.in_force >= planning_level;
-  if (!facts.zones.empty() && levels.own.supported >= planning_level) {
+  const bool plans = has_feature(levels.in_force, feature::shard_plans);
+  if (!facts.zones.empty() && has_feature(levels.own.supported, feature::shard_plans)) {
     const auto since = unfounded_since_.value_or(now_);
     unfounded_since_ = since;
     const bool knows_all = std::ranges::all_of(facts.nodes, [](const auto& each) { return each.second.is_connected; });
@@ -140,7 +141,7 @@ placer::output placer::found(const shard_map& map, const membership& roster, con
   return ring_of({}, map, roster, options_.replicas);
 }
 
-// Below `planning_level`, a new disk takes its predecessor's place in the ring once it has joined.
+// Below `feature::shard_plans`, a new disk takes its predecessor's place in the ring once it has joined.
 placer::output placer::mend_ring(const shard_map& map, const membership& roster) const {
   std::set<peer_id> ring;
   bool has_new_disk = false;

@@ -1,6 +1,7 @@
 #include "actors/shards/recovery/repair_rules.hpp"
 
 #include "actors/peer/quorum.hpp"
+#include "messages/features.hpp"
 #include "messages/mutant.hpp"
 #include "messages/text.hpp"
 
@@ -132,7 +133,7 @@ std::variant<give_up_command, std::string> plan_repair(group_id group, bool acce
                                                            : "but no leader; try again, and see troupe status");
   if (!has_or_gets_shards(group, map))
     return name + " holds no shards, so it needs no repair";
-  if (facts.level < first_repair_level)
+  if (!has_feature(facts.level, feature::unsafe_recovery))
     return "a repair needs feature level 3; run troupe upgrade finish, or see troupe recover --help";
   const auto& lost = asked.silent;
   if (auto why = why_not_lost(lost, facts); !why.empty())

@@ -4,6 +4,7 @@
 
 #include "actors/shards/map/repair_entries.hpp"
 #include "actors/shards/routing/status_exchange.hpp"
+#include "messages/features.hpp"
 #include "messages/membership.hpp"
 
 #include <chrono>
@@ -12,7 +13,6 @@
 
 namespace troupe::sharding {
 
-inline constexpr feature_level first_repair_level = 3;
 /// A member counts as lost after this silence. Until then it may just be restarting.
 inline constexpr std::chrono::seconds least_silence{10};
 /// The same for a survivor. It needs longer, because the command that follows a repair would also give it up.
@@ -22,7 +22,7 @@ inline constexpr std::chrono::seconds least_silence_of_survivor{60};
 struct repair_facts {
   const shard_map& map;
   const membership& roster;
-  feature_level level = first_repair_level;
+  feature_level level = feature::unsafe_recovery;
   /// Returns a node's last report; null unless the node is connected.
   std::function<const node_report*(peer_id)> report_of;
   /// Returns whether a member has not been connected for so long.

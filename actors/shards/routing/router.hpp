@@ -6,6 +6,7 @@
 #include "actors/shards/routing/leader_probe.hpp"
 #include "actors/shards/routing/stale_reads.hpp"
 #include "actors/shards/routing/wait_budget.hpp"
+#include "messages/features.hpp"
 #include "messages/program_version.hpp"
 
 #include <algorithm>
@@ -112,7 +113,7 @@ private:
   std::map<group_id, channel> channels_;
   stale_reads stale_;
   std::set<shard_id> holding_; ///< The shards that have refused or held operations.
-  versioned_level level_ = first_shard_level;
+  versioned_level level_ = feature::shards;
   /// The node serves an embedding program. Its machine may hang, so a busy applier pauses no deadline.
   bool has_callers_ = false;
   wait_budget held_; ///< Each shard has its own account.

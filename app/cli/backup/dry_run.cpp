@@ -6,6 +6,7 @@
 #include "app/commands/call.hpp"
 #include "app/commands/rdb/function_dump.hpp"
 #include "app/protocol/integer.hpp"
+#include "messages/features.hpp"
 #include "messages/memory_account.hpp"
 
 #include <algorithm>
@@ -26,9 +27,9 @@ dry_run::dry_run(patient_client& client, endpoint_list at) : client_{client}, at
   if (info_field("cluster_enabled") == 1)
     throw given_up{exit_code::failed,
                    to_string(at_) + ": this port serves clients of Redis Cluster; give a node's --client"};
-  target_.has_merge = info_field("raft_feature_level") >= 2;
-  target_.has_level_3 = info_field("raft_feature_level") >= 3;
-  target_.has_level_4 = info_field("raft_feature_level") >= 4;
+  target_.has_merge = has_feature(info_field("raft_feature_level"), feature::imports);
+  target_.has_level_3 = has_feature(info_field("raft_feature_level"), feature::staged_imports);
+  target_.has_level_4 = has_feature(info_field("raft_feature_level"), feature::copy_with_due_fields);
   has_only_strings_ = info_.find("\nraft_feature_level:0\r") != info_.npos;
 }
 
@@ -161,7 +162,7 @@ void dry_run::check_merges() {
   const auto nothing = commands::dump::payload_of({0, {}, kv::kind::set});
   for (const auto& [key, scratch] : merged_) {
     const auto about = "key " + shown(key) + " needs TROUPE MERGE, of release 0.3 and feature level 2";
-    if (info_field("raft_feature_level") == 1) // The command itself would raise it, and end the way back unasked.
+    if (info_field("raft_feature_level") == feature::imports - 1) // The command itself would raise it, and end the way back unasked.
       throw given_up{exit_code::failed,
                      to_string(at_) + ": " + about + "; first run troupe upgrade finish --at " + to_string(at_)};
     require_done(at_, client_.ask({"TROUPE", "MERGE", key, nothing}), about);

@@ -10,6 +10,7 @@
 #include "app/scripts/lua_engine.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/store.hpp"
+#include "messages/features.hpp"
 #include "messages/snapshot_content.hpp"
 
 #include <random>
@@ -71,7 +72,7 @@ private:
     if (made.single)
       call(key.database, *made.single);
     if (made.has_field_deadlines)
-      need_level(3);
+      need_level(feature::newer_commands);
     keys += made.is_empty ? 0 : 1;
   }
 
@@ -81,7 +82,7 @@ private:
     std::string content;
     kv::append_opcode(content, kv::opcode::call);
     commands::append_call(content, header, std::vector<std::string_view>{arguments.begin(), arguments.end()});
-    apply(content, arguments[arguments.size() > 1 ? 1 : 0], commands::newer_commands_level);
+    apply(content, arguments[arguments.size() > 1 ? 1 : 0], feature::newer_commands);
   }
 
   void load_library(std::string_view code) {
@@ -94,7 +95,7 @@ private:
     const evaluation_limits limits{std::chrono::seconds{10}, kv::script_catalog::most_bytes};
     apply(store.fork()->evaluate(entry, limits).content, "a library of functions (--keys-only leaves them out)");
     ++library_count;
-    need_level(2);
+    need_level(feature::scripts);
   }
 
   /// Stores no default, since that would raise the level for nothing.
@@ -106,7 +107,7 @@ private:
       return;
     store.state().all.shared().channels.read_row('o' + name, value);
     settings.push_back(name + ' ' + value);
-    need_level(changed.policy ? kv::eviction_level : 2);
+    need_level(changed.policy ? feature::eviction : feature::cluster_settings);
   }
 
   void need_level(feature_level level) { level_ = std::max(level_, level); }

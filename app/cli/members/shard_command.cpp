@@ -4,6 +4,7 @@
 #include "app/cli/cluster_table.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
+#include "messages/features.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
@@ -251,7 +252,7 @@ exit_code drain_node(tool_client& client, const node_status& status, peer_id nod
   if (!ring.contains(node.value()))
     return tool.await_moves(0);
   const auto whole = nlohmann::json::parse(status.json);
-  if (whole.value("feature_level", feature_level{}) >= sharding::planning_level)
+  if (has_feature(whole.value("feature_level", feature_level{}), feature::shard_plans))
     return tool.change({"TROUPE", "SHARD", "DRAIN", std::to_string(node.value())});
   // Below that level only a rebalance moves replicas. It would also drain the nodes that are down.
   std::vector<std::string> command{"TROUPE", "SHARD", "REBALANCE"};

@@ -103,8 +103,8 @@ void set_up_logging(const node_settings& settings) {
   log_to(std::move(logger));
 }
 
-void log_for_script(int level, std::string_view text) {
-  const auto weight = level < 2 ? spdlog::level::debug : level == 2 ? spdlog::level::info : spdlog::level::warn;
+void log_for_script(int severity, std::string_view text) {
+  const auto weight = severity < 2 ? spdlog::level::debug : severity == 2 ? spdlog::level::info : spdlog::level::warn;
   logs().log(weight, "event=script_log text={}", in_log_quotes(text.substr(0, 4096)));
 }
 

@@ -4,6 +4,7 @@
 #include "app/commands/growth.hpp"
 #include "app/commands/options.hpp"
 #include "app/commands/table.hpp"
+#include "messages/features.hpp"
 
 #include <limits>
 #include <set>
@@ -257,30 +258,30 @@ void hsetex(call& c) {
 // clang-format off
 constexpr command hash_expiry_table[] = {
     {.name = "hexpire", .arity = -6, .flags = write | fast, .keys = {key_at(1, updates)},
-     .run = expire_fields<true, false>, .since = 3, .summary = "Set how many seconds fields live"},
+     .run = expire_fields<true, false>, .since = feature::newer_commands, .summary = "Set how many seconds fields live"},
     {.name = "hexpireat", .arity = -6, .flags = write | fast, .keys = {key_at(1, updates)},
-     .run = expire_fields<true, true>, .since = 3, .summary = "Set the deadline of fields, in seconds"},
+     .run = expire_fields<true, true>, .since = feature::newer_commands, .summary = "Set the deadline of fields, in seconds"},
     {.name = "hexpiretime", .arity = -5, .flags = readonly | fast, .keys = {key_at(1, reads)},
-     .run = reply_field_times<true, true>, .since = 3, .summary = "Get the deadlines of fields, in seconds"},
+     .run = reply_field_times<true, true>, .since = feature::newer_commands, .summary = "Get the deadlines of fields, in seconds"},
     {.name = "hgetdel", .arity = -5, .flags = write | fast, .keys = {key_at(1, pops)},
-     .run = hgetdel, .since = 3, .summary = "Get fields and delete them"},
+     .run = hgetdel, .since = feature::newer_commands, .summary = "Get fields and delete them"},
     {.name = "hgetex", .arity = -5, .flags = write | fast, .keys = {key_at(1, modifies)},
-     .run = hgetex, .since = 3, .summary = "Get fields and set how long they live"},
+     .run = hgetex, .since = feature::newer_commands, .summary = "Get fields and set how long they live"},
     {.name = "hpersist", .arity = -5, .flags = write | fast, .keys = {key_at(1, updates)},
-     .run = hpersist, .since = 3, .summary = "Remove the deadlines of fields"},
+     .run = hpersist, .since = feature::newer_commands, .summary = "Remove the deadlines of fields"},
     {.name = "hpexpire", .arity = -6, .flags = write | fast, .keys = {key_at(1, updates)},
-     .run = expire_fields<false, false>, .since = 3, .summary = "Set how many milliseconds fields live"},
+     .run = expire_fields<false, false>, .since = feature::newer_commands, .summary = "Set how many milliseconds fields live"},
     {.name = "hpexpireat", .arity = -6, .flags = write | fast, .keys = {key_at(1, updates)},
-     .run = expire_fields<false, true>, .since = 3, .summary = "Set the deadline of fields, in milliseconds"},
+     .run = expire_fields<false, true>, .since = feature::newer_commands, .summary = "Set the deadline of fields, in milliseconds"},
     {.name = "hpexpiretime", .arity = -5, .flags = readonly | fast, .keys = {key_at(1, reads)},
-     .run = reply_field_times<false, true>, .since = 3, .summary = "Get the deadlines of fields, in milliseconds"},
+     .run = reply_field_times<false, true>, .since = feature::newer_commands, .summary = "Get the deadlines of fields, in milliseconds"},
     {.name = "hpttl", .arity = -5, .flags = readonly | fast, .keys = {key_at(1, reads)},
-     .run = reply_field_times<false, false>, .since = 3, .summary = "Get how many milliseconds fields live",
+     .run = reply_field_times<false, false>, .since = feature::newer_commands, .summary = "Get how many milliseconds fields live",
      .tips = varying},
     {.name = "hsetex", .arity = -6, .flags = write | denyoom | fast, .keys = {key_at(1, updates)},
-     .run = hsetex, .since = 3, .summary = "Set fields and how long they live"},
+     .run = hsetex, .since = feature::newer_commands, .summary = "Set fields and how long they live"},
     {.name = "httl", .arity = -5, .flags = readonly | fast, .keys = {key_at(1, reads)},
-     .run = reply_field_times<true, false>, .since = 3, .summary = "Get how many seconds fields live", .tips = varying},
+     .run = reply_field_times<true, false>, .since = feature::newer_commands, .summary = "Get how many seconds fields live", .tips = varying},
 };
 // clang-format on
 

@@ -3,6 +3,7 @@
 #include "app/commands/collections/list_pops.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/values.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -119,7 +120,7 @@ void ltrim(call& c) {
     const auto size = found->size();
     const auto kept = part_of(first, last, size);
     c.notify(event_class::list, "ltrim");
-    if (kept.end - kept.begin < size || c.all.context().level >= 3) { // In Redis, any LTRIM counts as a change.
+    if (kept.end - kept.begin < size || has_feature(c.all.context().level, feature::ltrim_always_changes)) { // In Redis, any LTRIM counts as a change.
       auto list = c.open<list_value>(c[1]);
       list->erase(list.now(), kept.end, size - kept.end);
       list->erase(list.now(), 0, kept.begin);
@@ -243,7 +244,7 @@ void lpos(call& c) {
       call::refuse(syntax_error);
     if (c.is(i, "rank")) {
       const auto rank = c.integer(i + 1);
-      if (rank == INT64_MIN && c.has_level(redis_7_2_level))
+      if (rank == INT64_MIN && c.has_level(feature::redis_7_2))
         call::refuse("ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807");
       if (rank == 0)
         call::refuse(

@@ -9,6 +9,7 @@
 #include "app/commands/table.hpp"
 #include "app/kv/values.hpp"
 #include "app/protocol/numbers.hpp"
+#include "messages/features.hpp"
 
 #include <cmath>
 #include <cstdint>
@@ -214,7 +215,7 @@ void zscan(call& c) {
     c.reply.require_room(found.size());
     count += 2;
     reply::append_bulk(found, each.member);
-    const auto as_text = !value->is_small() ? text_of : c.has_level(redis_7_2_level) ? short_text_of : plain_text_of;
+    const auto as_text = !value->is_small() ? text_of : c.has_level(feature::redis_7_2) ? short_text_of : plain_text_of;
     reply::append_bulk(found, as_text(each.score));
   };
   const auto next = value->scan(cursor, options.count, see, options.form);

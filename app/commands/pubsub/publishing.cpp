@@ -5,6 +5,7 @@
 #include "app/commands/scan.hpp"
 #include "app/commands/subcommands.hpp"
 #include "app/commands/table.hpp"
+#include "messages/features.hpp"
 
 #include <memory>
 #include <optional>
@@ -90,21 +91,21 @@ constexpr command_flags counting_flags = pubsub | loading | stale;
 // clang-format off
 constexpr command publishing_table[] = {
     {.name = "publish", .arity = 3, .flags = counting_flags | fast | logged, .run = publish<channel_kind::plain>,
-     .since = 2, .summary = "Send a message to the subscribers of a channel"},
+     .since = feature::pubsub, .summary = "Send a message to the subscribers of a channel"},
     {.name = "pubsub", .arity = -2, .summary = "List and count subscriptions"},
     {.name = "pubsub|channels", .arity = -2, .flags = counting_flags, .run = list_channels<channel_kind::plain>,
-     .since = 2},
-    {.name = "pubsub|help", .arity = 2, .flags = loading | stale, .run = pubsub_help, .since = 2,
+     .since = feature::pubsub},
+    {.name = "pubsub|help", .arity = 2, .flags = loading | stale, .run = pubsub_help, .since = feature::pubsub,
      .acl_remove = category("pubsub")},
-    {.name = "pubsub|numpat", .arity = 2, .flags = counting_flags, .run = count_patterns, .since = 2},
+    {.name = "pubsub|numpat", .arity = 2, .flags = counting_flags, .run = count_patterns, .since = feature::pubsub},
     {.name = "pubsub|numsub", .arity = -2, .flags = counting_flags, .run = count_subscribers<channel_kind::plain>,
-     .since = 2},
+     .since = feature::pubsub},
     {.name = "pubsub|shardchannels", .arity = -2, .flags = counting_flags, .run = list_channels<channel_kind::sharded>,
-     .since = 2},
+     .since = feature::pubsub},
     {.name = "pubsub|shardnumsub", .arity = -2, .flags = counting_flags,
-     .run = count_subscribers<channel_kind::sharded>, .since = 2},
+     .run = count_subscribers<channel_kind::sharded>, .since = feature::pubsub},
     {.name = "spublish", .arity = 3, .flags = counting_flags | fast | logged, .run = publish<channel_kind::sharded>,
-     .since = 2, .summary = "Send a message to the subscribers of a sharded channel"},
+     .since = feature::pubsub, .summary = "Send a message to the subscribers of a sharded channel"},
 };
 // clang-format on
 

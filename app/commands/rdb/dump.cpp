@@ -4,6 +4,7 @@
 #include "app/commands/rdb/dump_values.hpp"
 #include "app/commands/rdb/merge.hpp"
 #include "app/commands/table.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -83,9 +84,9 @@ constexpr command dump_table[] = {
      .has_newer_option = has_newer_payload, .acl_add = category("dangerous"),
      .summary = "Make a key of what DUMP gave"},
     {.name = "troupe|merge", .arity = 4, .flags = write | denyoom, .keys = {key_at(2, updates)}, .run = merge_payload,
-     .since = 2, .has_newer_option = has_newer_payload, .acl_add = category("keyspace") | category("dangerous")},
+     .since = feature::imports, .has_newer_option = has_newer_payload, .acl_add = category("keyspace") | category("dangerous")},
     {.name = "troupe|merge-from", .arity = 4, .flags = write | denyoom, .keys = {key_at(2, updates), key_at(3, pops)},
-     .run = merge_pieces, .since = 2, .acl_add = category("keyspace") | category("dangerous")},
+     .run = merge_pieces, .since = feature::imports, .acl_add = category("keyspace") | category("dangerous")},
 };
 // clang-format on
 

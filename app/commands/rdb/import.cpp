@@ -8,6 +8,7 @@
 #include "app/kv/command.hpp"
 #include "app/kv/values.hpp"
 #include "app/protocol/slots.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <bitset>
@@ -124,7 +125,7 @@ std::vector<planned_write> imported_commands(const call& c, staged_command& stag
     const auto count =
         static_cast<std::size_t>(c.integer_within(at + 1, 1, static_cast<std::int64_t>(c.size() - at - 2)));
     auto arguments = c.arguments.subspan(at + 2, count);
-    if (count == 2 && arguments[0] == staged_mark && c.all.context().level >= 3)
+    if (count == 2 && arguments[0] == staged_mark && has_feature(c.all.context().level, feature::staged_imports))
       arguments = staged.read(c.all.at(database).find(arguments[1]));
     // A later release refuses its new commands likewise, because their level is higher.
     const auto* row = store_commands().find(arguments);
@@ -155,7 +156,7 @@ std::string execute_imported(kv::databases& all, const std::vector<planned_write
     } catch (const refused& why) {
       reply = '-' + why.text + "\r\n";
     }
-    work += all.context().level >= 3 ? std::min(one.spent(), most_work_of_one) : one.spent();
+    work += has_feature(all.context().level, feature::staged_imports) ? std::min(one.spent(), most_work_of_one) : one.spent();
     if (reply.starts_with('-'))
       return upper_case(each.arguments[0]).append(" ").append(one.size() > 1 ? one[1].substr(0, 120) : "") + ": "
           + reply.substr(1, std::min<std::size_t>(reply.size() - 3, 400));
@@ -256,9 +257,9 @@ void flush_slots(call& c) {
 // clang-format off
 constexpr command import_rows[] = {
     {.name = "troupe|import", .arity = -3, .flags = admin | audited | logged | noscript | local_reply,
-     .run = troupe_import, .since = 2, .has_newer_option = names_store},
+     .run = troupe_import, .since = feature::imports, .has_newer_option = names_store},
     {.name = "troupe|flush-slots", .arity = -4, .flags = write | admin | audited | noscript | alone, .run = flush_slots,
-     .since = 3},
+     .since = feature::staged_imports},
 };
 // clang-format on
 

@@ -8,6 +8,7 @@
 #include "app/commands/scripts/script_runner.hpp"
 #include "app/commands/subcommands.hpp"
 #include "app/commands/table.hpp"
+#include "messages/features.hpp"
 
 #include <bit>
 
@@ -126,36 +127,36 @@ constexpr command_flags runs_script = noscript | stale | skip_monitor | no_manda
 // clang-format off
 constexpr command scripting_table[] = {
     {.name = "eval", .arity = -3, .flags = runs_script, .keys = {counted_keys(2, modifies)}, .run = run_with_lua,
-     .since = 2, .summary = "Run a Lua script"},
+     .since = feature::scripts, .summary = "Run a Lua script"},
     {.name = "eval_ro", .arity = -3, .flags = readonly | runs_script, .keys = {counted_keys(2, reads)},
-     .run = run_with_lua, .since = 2, .acl_remove = category("read"), .summary = "Run a Lua script that only reads"},
+     .run = run_with_lua, .since = feature::scripts, .acl_remove = category("read"), .summary = "Run a Lua script that only reads"},
     {.name = "evalsha", .arity = -3, .flags = runs_script, .keys = {counted_keys(2, modifies)}, .run = run_with_lua,
-     .since = 2, .summary = "Run a cached Lua script"},
+     .since = feature::scripts, .summary = "Run a cached Lua script"},
     {.name = "evalsha_ro", .arity = -3, .flags = readonly | runs_script, .keys = {counted_keys(2, reads)},
-     .run = run_with_lua, .since = 2, .acl_remove = category("read"),
+     .run = run_with_lua, .since = feature::scripts, .acl_remove = category("read"),
      .summary = "Run a cached Lua script that only reads"},
     {.name = "fcall", .arity = -3, .flags = runs_script, .keys = {counted_keys(2, modifies)}, .run = run_with_lua,
-     .since = 2, .summary = "Call a function"},
+     .since = feature::scripts, .summary = "Call a function"},
     {.name = "fcall_ro", .arity = -3, .flags = readonly | runs_script, .keys = {counted_keys(2, reads)},
-     .run = run_with_lua, .since = 2, .acl_remove = category("read"), .summary = "Call a function that only reads"},
-    {.name = "function|delete", .arity = 3, .flags = write | noscript, .run = delete_library, .since = 2,
+     .run = run_with_lua, .since = feature::scripts, .acl_remove = category("read"), .summary = "Call a function that only reads"},
+    {.name = "function|delete", .arity = 3, .flags = write | noscript, .run = delete_library, .since = feature::scripts,
      .tips = to_all_shards | all_succeeded},
-    {.name = "function|dump", .arity = 2, .flags = noscript, .run = dump_libraries, .since = 2},
-    {.name = "function|flush", .arity = -2, .flags = write | noscript, .run = flush_functions, .since = 2,
+    {.name = "function|dump", .arity = 2, .flags = noscript, .run = dump_libraries, .since = feature::scripts},
+    {.name = "function|flush", .arity = -2, .flags = write | noscript, .run = flush_functions, .since = feature::scripts,
      .tips = to_all_shards | all_succeeded},
-    {.name = "function|list", .arity = -2, .flags = noscript, .run = list_libraries, .since = 2, .tips = unordered},
+    {.name = "function|list", .arity = -2, .flags = noscript, .run = list_libraries, .since = feature::scripts, .tips = unordered},
     {.name = "function|load", .arity = -3, .flags = write | denyoom | noscript | evaluated, .run = run_with_lua,
-     .since = 2, .tips = to_all_shards | all_succeeded},
+     .since = feature::scripts, .tips = to_all_shards | all_succeeded},
     {.name = "function|restore", .arity = -3, .flags = write | denyoom | noscript | evaluated, .run = run_with_lua,
-     .since = 2, .tips = to_all_shards | all_succeeded},
-    {.name = "function|stats", .arity = 2, .flags = noscript | allow_busy, .run = function_statistics, .since = 2,
+     .since = feature::scripts, .tips = to_all_shards | all_succeeded},
+    {.name = "function|stats", .arity = 2, .flags = noscript | allow_busy, .run = function_statistics, .since = feature::scripts,
      .tips = varying | to_all_shards | special_response},
-    {.name = "script|exists", .arity = -3, .flags = noscript, .run = script_exists, .since = 2,
+    {.name = "script|exists", .arity = -3, .flags = noscript, .run = script_exists, .since = feature::scripts,
      .tips = to_all_shards | agg_and},
-    {.name = "script|flush", .arity = -2, .flags = noscript | logged, .run = flush_scripts, .since = 2,
+    {.name = "script|flush", .arity = -2, .flags = noscript | logged, .run = flush_scripts, .since = feature::scripts,
      .tips = to_all_nodes | all_succeeded},
     {.name = "script|load", .arity = 3, .flags = noscript | stale | logged | evaluated, .run = run_with_lua,
-     .since = 2, .tips = to_all_nodes | all_succeeded},
+     .since = feature::scripts, .tips = to_all_nodes | all_succeeded},
 };
 // clang-format on
 

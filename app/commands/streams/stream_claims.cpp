@@ -1,6 +1,7 @@
 // What consumers were given and have not acknowledged: XPENDING, XCLAIM, XAUTOCLAIM.
 #include "app/commands/streams/stream_handlers.hpp"
 #include "app/commands/streams/stream_ids.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -154,7 +155,7 @@ claim_options claim_options_of(const call& c, std::size_t i) {
 /// The number of the consumer that argument 3 names. It is heard of by this, in Redis 7.0 only if it `claims`.
 std::uint64_t claiming_consumer(const call& c, stream_value& stream, kv::generation now, std::uint64_t group,
                                 bool claims) {
-  if (!claims && !c.has_level(redis_7_2_level))
+  if (!claims && !c.has_level(feature::redis_7_2))
     return 0;
   const auto known = stream.find_consumer(group, c[3]);
   if (!known)
@@ -218,7 +219,7 @@ void xclaim(call& c) {
   }
   tell_claimed(c, found.stream, claimed, options.only_ids); // First: if it is too large nothing is claimed.
   const bool moves_last = options.last > found.last;
-  if (claimed.empty() && gone.empty() && !moves_last && !c.has_level(redis_7_2_level))
+  if (claimed.empty() && gone.empty() && !moves_last && !c.has_level(feature::redis_7_2))
     return;
 
   auto stream = open_bookkeeping(c, c[1]);
@@ -287,7 +288,7 @@ void xautoclaim(call& c) {
   c.reply.array(gone.size());
   for (const auto id : gone)
     say(c.reply, id);
-  if (taken.empty() && gone.empty() && !c.has_level(redis_7_2_level))
+  if (taken.empty() && gone.empty() && !c.has_level(feature::redis_7_2))
     return;
   auto stream = open_bookkeeping(c, c[1]);
   const auto now = stream.now();

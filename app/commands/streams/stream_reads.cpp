@@ -2,6 +2,7 @@
 
 #include "app/commands/streams/stream_handlers.hpp"
 #include "app/commands/streams/stream_ids.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -24,7 +25,7 @@ std::int64_t timeout_at(const call& c, std::size_t i) {
 }
 
 [[noreturn]] void refuse_unbalanced(const call& c, bool is_group) {
-  const bool is_7_2 = c.has_level(redis_7_2_level);
+  const bool is_7_2 = c.has_level(feature::redis_7_2);
   const auto* name = is_group ? "'xreadgroup'" : "'xread'";
   refuse_naming({"ERR Unbalanced ", is_7_2 ? name : "XREAD", " list of streams: for each stream key an ID or '",
                  is_7_2 && is_group ? ">" : "$", "' must be specified."});
@@ -180,7 +181,7 @@ void note(call& c, const stream_read& wanted, std::string_view key, given& to) {
   auto consumer = known.value_or(stream_value::consumer{});
   consumer.name = wanted.consumer;
   const bool is_inactive = to.group.last == stream->find_group(wanted.group)->last // It has got no new entry.
-      || (wanted.acknowledges && c.has_level(redis_7_2_level));
+      || (wanted.acknowledges && c.has_level(feature::redis_7_2));
   if (c.knows_newer() && is_inactive)
     consumer.active = known ? known->active.value_or(known->seen) : -1;
   else
@@ -199,7 +200,7 @@ void note(call& c, const stream_read& wanted, std::string_view key, given& to) {
 
 bool collect(call& c, const stream_read& wanted, bool has_waited) {
   const auto begin = c.reply.out().size();
-  const bool is_7_2 = c.has_level(redis_7_2_level);
+  const bool is_7_2 = c.has_level(feature::redis_7_2);
   std::uint64_t count = 0;
   std::map<std::string_view, given> all_given;
   for (const auto& each : wanted.sources) {

@@ -36,7 +36,7 @@ struct stream_read {
 
 /// Appends the reply, and notes what the consumer is given. Returns false if there is nothing to give.
 /// Throws `refused` if a key has come to stand for something else, or a group is gone.
-/// Below `redis_7_2_level`, a consumer counts as seen only where it gets a reply.
+/// Below `feature::redis_7_2`, a consumer counts as seen only where it gets a reply.
 /// A client that `has_waited` is then also served by an entry that was deleted at once.
 [[nodiscard]] bool collect(call& c, const stream_read& wanted, bool has_waited = false);
 

@@ -5,6 +5,7 @@
 #include "app/commands/streams/stream_ids.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/stream.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -100,7 +101,7 @@ stream_id new_id(const call& c, stream_id last, const std::optional<written_id>&
   if (wanted->has_any_seq && wanted->ms == last.ms) {
     if (next->ms == last.ms)
       return *next;
-    if (!c.has_level(redis_7_2_level))
+    if (!c.has_level(feature::redis_7_2))
       call::refuse("ERR Elements are too large to be stored"); // Redis 7.0's words for it.
   }
   const stream_id id{wanted->ms, wanted->seq.value_or(0)};
@@ -226,7 +227,7 @@ void xsetid(call& c) {
   if (found == nullptr)
     call::refuse(no_such_key);
   // The source of an import may be Redis 7.0, which allows this.
-  if (id < found->greatest_deleted && c.has_level(redis_7_2_level) && !c.all.shared().notes.is_importing())
+  if (id < found->greatest_deleted && c.has_level(feature::redis_7_2) && !c.all.shared().notes.is_importing())
     call::refuse("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
   if (found->size() > 0 && id < found->at(found->size() - 1).id)
     call::refuse("ERR The ID specified in XSETID is smaller than the target stream top item");

@@ -4,6 +4,7 @@
 #include "app/commands/table.hpp"
 #include "app/kv/command.hpp"
 #include "app/protocol/integer.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -26,7 +27,7 @@ std::uint64_t bit_offset(const call& c, std::size_t i, unsigned width) {
 }
 
 std::size_t most_string_bytes(const call& c) {
-  return c.all.context().level >= 3 ? kv::max_answer_bytes : kv::max_value_bytes;
+  return has_feature(c.all.context().level, feature::long_strings) ? kv::max_answer_bytes : kv::max_value_bytes;
 }
 
 // Sessions store replies, so the error must stay that of release 0.3 below level 3.

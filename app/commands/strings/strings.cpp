@@ -9,6 +9,7 @@
 #include "app/commands/table.hpp"
 #include "app/kv/command.hpp"
 #include "app/protocol/integer.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <charconv>
@@ -317,9 +318,9 @@ constexpr command strings_table[] = {
      .short_form = kv::opcode::add, .summary = "Subtract one from an integer"},
     {.name = "decrby", .arity = 3, .flags = write | denyoom | fast, .keys = {key_at(1, modifies)}, .run = decrby,
      .short_form = kv::opcode::add, .summary = "Subtract from an integer"},
-    {.name = "delex", .arity = -2, .flags = write | fast, .keys = {key_at(1, deletes)}, .run = delex, .since = 3,
+    {.name = "delex", .arity = -2, .flags = write | fast, .keys = {key_at(1, deletes)}, .run = delex, .since = feature::newer_commands,
      .summary = "Delete a key, or only if it has or lacks a value"},
-    {.name = "delifeq", .arity = 3, .flags = write | fast, .keys = {key_at(1, removes)}, .run = delifeq, .since = 3,
+    {.name = "delifeq", .arity = 3, .flags = write | fast, .keys = {key_at(1, removes)}, .run = delifeq, .since = feature::newer_commands,
      .summary = "Delete a key if it has a value"},
     {.name = "get", .arity = 2, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = get,
      .short_form = kv::opcode::get, .summary = "Get the value of a key"},
@@ -344,7 +345,7 @@ constexpr command strings_table[] = {
     {.name = "mset", .arity = -3, .flags = write | denyoom, .keys = {key_range(1, -1, overwrites, 2)}, .run = mset,
      .short_form = kv::opcode::mset, .summary = "Set several keys", .tips = multi_shard | all_succeeded},
     {.name = "msetex", .arity = -4, .flags = write | denyoom, .keys = {counted_keys(1, overwrites, 2)}, .run = msetex,
-     .since = 3, .summary = "Set several keys with one time to live", .tips = multi_shard | all_succeeded},
+     .since = feature::newer_commands, .summary = "Set several keys with one time to live", .tips = multi_shard | all_succeeded},
     {.name = "msetnx", .arity = -3, .flags = write | denyoom, .keys = {key_range(1, -1, creates, 2)}, .run = msetnx,
      .summary = "Set several keys if none of them is there"},
     {.name = "psetex", .arity = 4, .flags = write | denyoom, .keys = {key_at(1, overwrites)}, .run = psetex,

@@ -3,6 +3,7 @@
 #include "app/protocol/reply.hpp"
 #include "app/protocol/reply_writer.hpp"
 #include "app/scripts/lua/context.hpp"
+#include "messages/features.hpp"
 
 #include <openssl/sha.h>
 
@@ -18,7 +19,7 @@ constexpr int highest_log_level = 3;
 constexpr int all_replication = 3;
 
 bool follows_7_2(lua_State* lua) {
-  return lua_context::of(lua).host->level() >= commands::redis_7_2_level;
+  return lua_context::of(lua).host->level() >= feature::redis_7_2;
 }
 
 /// Redis writes up to 17 digits, where Lua's own conversion has 14.

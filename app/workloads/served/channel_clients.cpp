@@ -2,6 +2,7 @@
 #include "app/workloads/served/channel_checker.hpp"
 #include "app/workloads/served/redis_clients.hpp"
 #include "app/store/sessions.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <map>
@@ -17,7 +18,7 @@ constexpr unsigned most_channel_tries = 4;
 class channel_clients final : public redis_clients {
 public:
   channel_clients(redis_cluster& cluster, dice& chance, feature_level wanted_level)
-      : redis_clients{cluster, chance}, has_level_3_{wanted_level >= 3} {}
+      : redis_clients{cluster, chance}, has_level_3_{has_feature(wanted_level, feature::stored_messages)} {}
 
   void ask(line_id line, peer_id node) override {
     if (subscribers_.size() < most_subscribers && chance_.chance(30))

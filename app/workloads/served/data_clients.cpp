@@ -1,6 +1,7 @@
 // Clients of the whole data model. At the end, what they saw must be linearizable.
 #include "app/workloads/data_search.hpp"
 #include "app/workloads/served/redis_clients.hpp"
+#include "messages/features.hpp"
 
 #include <map>
 
@@ -11,7 +12,7 @@ namespace {
 class data_clients final : public redis_clients {
 public:
   data_clients(redis_cluster& cluster, dice& chance, unsigned read_percent, feature_level wanted_level)
-      : redis_clients{cluster, chance}, draw_{3, read_percent, 300, wanted_level >= 3}, watchers_{make_watch_clients(
+      : redis_clients{cluster, chance}, draw_{3, read_percent, 300, has_feature(wanted_level, feature::newer_commands)}, watchers_{make_watch_clients(
                                                                                             cluster, chance,
                                                                                             wanted_level)} {}
 

@@ -1,6 +1,7 @@
 #include "app/workloads/served/memory_checker.hpp"
 
 #include "app/kv/hash.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 
@@ -75,7 +76,7 @@ void memory_checker::find_victims() {
 
 std::string memory_checker::judge_growth() const {
   // Any entry may give held elements back to their lists. Below level 4, a short write is not measured before it runs.
-  const std::int64_t unmeasured_bytes = entry_.level < 4 ? 1024 : 256;
+  const std::int64_t unmeasured_bytes = !has_feature(entry_.level, feature::strict_memory_budget) ? 1024 : 256;
   const auto margin = (memory_.is_cache() ? 4 : 1) * simulated_memory::margin;
   const auto excess = is_shard_ ? -account_->room() : live_bytes() - simulated_memory::limit;
   const auto growth = live_bytes() - live_bytes_before_;

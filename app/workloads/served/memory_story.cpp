@@ -2,6 +2,7 @@
 
 #include "app/protocol/slots.hpp"
 #include "app/store/sessions.hpp"
+#include "messages/features.hpp"
 #include "stage/engine/verdict.hpp"
 
 #include <algorithm>
@@ -177,10 +178,10 @@ private:
                       key_numbered(1),
                       std::to_string(limit * 2 / 3),
                       "x"};
-    const bool is_once_refused = seen_.level() >= 4 && is_refused(once);
+    const bool is_once_refused = has_feature(seen_.level(), feature::strict_memory_budget) && is_refused(once);
     for (; !is_refused(set(++keys_)); wait(20))
       require_within_margin();
-    if (seen_.level() >= 4)
+    if (has_feature(seen_.level(), feature::strict_memory_budget))
       for (auto key = keys_; key > keys_ - 30; --key)
         ask({"RENAME", key_numbered(key), key_numbered(key) + std::string(value_bytes / 2, 'n')});
     wait(300);

@@ -5,6 +5,7 @@
 #include "app/workloads/served/store_with_twin.hpp"
 #include "app/kv/command.hpp"
 #include "app/protocol/slots.hpp"
+#include "messages/features.hpp"
 #include "stage/cluster/gate.hpp"
 
 #include <algorithm>
@@ -30,7 +31,7 @@ public:
     chance_ = chance;
     cluster_ = std::make_unique<redis_connections>(around, chance_);
     draw_limit(chance.fork());
-    const bool uses_level_2 = only_ || around.knobs.wanted_level > 1 || chance_.chance(50);
+    const bool uses_level_2 = only_ || has_feature(around.knobs.wanted_level, feature::level_entries) || chance_.chance(50);
     const auto has = [&](client_kind kind) { return only_ ? kind == only_ : chance_.chance(50); };
     kinds_.push_back(make_journal_clients(*cluster_, chance_, uses_level_2));
     if (has(client_kind::data))
@@ -43,7 +44,7 @@ public:
       kinds_.push_back(make_script_clients(*cluster_, chance_));
       has_twins_ = !cluster_->is_sharded();
     }
-    if ((!cluster_->is_sharded() || around.knobs.wanted_level >= 3) && has(client_kind::caches))
+    if ((!cluster_->is_sharded() || has_feature(around.knobs.wanted_level, feature::shard_reports)) && has(client_kind::caches))
       kinds_.push_back(make_cache_clients(*cluster_, chance_, uses_level_2));
   }
 
@@ -140,7 +141,7 @@ private:
   /// The choice is rolled apart from that of the other clients.
   void draw_limit(dice own) {
     if (only_ ? only_ != client_kind::memory && only_ != client_kind::eviction
-              : around_->knobs.wanted_level < 3 || !own.chance(60))
+              : !has_feature(around_->knobs.wanted_level, feature::memory_budget) || !own.chance(60))
       return;
     const bool evicts = only_ ? only_ == client_kind::eviction : own.chance(60);
     const auto policy =

@@ -3,6 +3,7 @@
 #include "app/kv/hash.hpp"
 #include "app/kv/keyspace.hpp"
 #include "app/store/watching.hpp"
+#include "messages/features.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -116,7 +117,7 @@ private:
   void note_reply(watch_round& round, purpose what, const call_end& end) {
     const bool has_failed = end.bytes == "*-1\r\n";
     if (what == purpose::asks_level)
-      round.is_exact = end.reply.number >= commands::exact_watch_level;
+      round.is_exact = has_feature(end.reply.number, feature::exact_watch);
     else if (what == purpose::watches)
       round.is_watching = true;
     else if (what == purpose::may_change)
@@ -136,7 +137,7 @@ private:
 } // namespace
 
 std::unique_ptr<redis_clients> make_watch_clients(redis_cluster& cluster, dice& chance, feature_level wanted_level) {
-  return std::make_unique<watch_clients>(cluster, chance, wanted_level >= commands::exact_watch_level);
+  return std::make_unique<watch_clients>(cluster, chance, has_feature(wanted_level, feature::exact_watch));
 }
 
 } // namespace troupe::served
