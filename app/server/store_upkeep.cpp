@@ -38,32 +38,6 @@ void store_upkeep::receive(const operation_outcome& ended) {
   }
 }
 
-// -- memory ----------------------------------------------------------------------------------------------------------
-
-void store_upkeep::set_full(store_id store, bool is_full) {
-  auto& own = record_of(store);
-  if (!own.leads || (!own.is_doubtful && own.submitted_mark.value_or(own.is_marked) == is_full))
-    return;
-  if (std::exchange(own.is_doubtful, false))
-    set_due(store, node_.store_time); // A store reports its next deadline after each tick.
-  std::string entry;
-  kv::append_opcode(entry, kv::opcode::memory);
-  kv::append_argument(entry, std::string(1, is_full ? '\1' : '\0'));
-  submit(store, {own_memory_mark, is_full ? 1U : 0U}, entry);
-  own.submitted_mark = is_full;
-  publish_mark(store);
-}
-
-void store_upkeep::note_mark(store_id store, bool is_full) {
-  record_of(store).is_marked = is_full;
-  publish_mark(store);
-}
-
-void store_upkeep::publish_mark(store_id store) {
-  if (const auto& own = record_of(store); store == root_store)
-    node_.is_marked_full = own.submitted_mark.value_or(own.is_marked);
-}
-
 // -- ticks -----------------------------------------------------------------------------------------------------------
 
 // A leader keeps the earlier time. A shard's report may come from a lagging replica of the group that it has left.

@@ -302,41 +302,6 @@ group_id controller::group_with(const member_list& members) {
   return map_.last_group;
 }
 
-// The rebalance of release 0.3. The nodes form a ring, and each leads a group with its next neighbours.
-std::string controller::rebalance(const change_command& change) {
-  const auto replicas = map_.replicas != 0 ? map_.replicas : change.replicas;
-  auto ring = change.nodes;
-  std::ranges::sort(ring);
-  if (replicas == 0 || ring.size() < replicas)
-    return too_few_nodes(replicas, ring.size());
-  std::set<group_id> joined;
-  std::vector<data_group> missing;
-  for (std::size_t first = 0; first < ring.size(); ++first) {
-    data_group group;
-    for (std::size_t i = 0; i < replicas; ++i)
-      group.members.push_back(ring[(first + i) % ring.size()]);
-    const auto found =
-        std::ranges::find_if(map_.groups, [&](const auto& each) { return each.second.members == group.members; });
-    if (found != map_.groups.end())
-      joined.insert(found->first);
-    else
-      missing.push_back(std::move(group));
-  }
-  if (missing.empty() && joined == map_.configuration.joined && map_.shards_to_move() > 0)
-    return rebalance_under_way(map_);
-  for (auto& group : missing) {
-    map_.last_group = map_.last_group.next();
-    map_.groups[map_.last_group] = std::move(group);
-    joined.insert(map_.last_group);
-  }
-  for (auto& [id, group] : map_.groups)
-    group.is_replaced = !joined.contains(id);
-  map_.replicas = replicas;
-  map_.configuration.wanted = balanced(map_.configuration.wanted, joined);
-  map_.configuration.joined = std::move(joined);
-  return {};
-}
-
 std::string controller::create(const change_command& change) {
   constexpr group_id highest{1U << 30};
   const auto id = change.groups.empty() ? map_.last_group.next() : change.groups.front();

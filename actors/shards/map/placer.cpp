@@ -45,17 +45,6 @@ obstacle lack_of_room(std::size_t shards, std::optional<room_verdict> verdict) {
   return {std::move(why), "start the lost node, add one to its zone, or raise a memory limit"};
 }
 
-/// Returns the controller's own rebalance, which makes a ring of `nodes`. No nodes: all members.
-placer::output ring_of(const std::set<peer_id>& nodes, const shard_map& map, const membership& roster,
-                       std::uint32_t replicas) {
-  auto change = resolve({.nodes = {nodes.begin(), nodes.end()}}, roster, replicas);
-  auto* command = std::get_if<change_command>(&change);
-  if (command == nullptr)
-    return {};
-  command->based_on = map.configuration.number;
-  return {encode(*command)};
-}
-
 } // namespace
 
 placer::output placer::step(const shard_map& map, const membership& roster, const cluster_facts& facts,
@@ -139,26 +128,6 @@ placer::output placer::found(const shard_map& map, const membership& roster, con
       return {encode(plan_rebalance(map, facts, options_.replicas).plan)};
   }
   return ring_of({}, map, roster, options_.replicas);
-}
-
-// Below `feature::shard_plans`, a new disk takes its predecessor's place in the ring once it has joined.
-placer::output placer::mend_ring(const shard_map& map, const membership& roster) const {
-  std::set<peer_id> ring;
-  bool has_new_disk = false;
-  for (const auto id : map.configuration.joined)
-    for (const auto& member : map.groups.at(id).members)
-      if (const auto* now = roster.find(member.id); now != nullptr) {
-        ring.insert(member.id);
-        has_new_disk = has_new_disk || now->since > member.since;
-      }
-  auto out = has_new_disk ? ring_of(ring, map, roster, options_.replicas) : output{};
-  const auto is_overdue = [this](peer_id id) {
-    return has_been(id, false, options_.repair_after.value_or(duration{}));
-  };
-  if (options_.repair_after && std::ranges::any_of(ring, is_overdue))
-    out.blocked = {"repairs need feature level 3",
-                   "start the silent node or remove it; then run troupe upgrade finish"};
-  return out;
 }
 
 // A member leaves its groups at once if it was declared lost, or if its new disk is connected.
