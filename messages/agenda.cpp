@@ -6,7 +6,7 @@
 #include "troupe/agenda.hpp"
 #include "messages/monitor_commands.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/wire.hpp"
 #include "troupe/entry.hpp"
 
@@ -41,7 +41,7 @@ void agenda::acknowledge(std::uint64_t id) {
 // A timer is never due at the time of the entry that sets it. So one that sets itself again cannot fire for ever.
 void agenda::set_timer(std::string name, std::int64_t due, std::string command) {
   due = std::max(due, now_ + 1);
-  if (const auto old = timers_.find(name); old != timers_.end() && TROUPE_MUTANT(G8))
+  if (const auto old = timers_.find(name); old != timers_.end() && TROUPE_MUTANT(timer_keeps_old_time))
     due = std::min(due, old->second.due);
   cancel_timer(name);
   by_due_.emplace(due, name);
@@ -107,7 +107,7 @@ std::optional<agenda> agenda::decode(std::string_view bytes) {
     auto name = take_long_text(in);
     const auto due = static_cast<std::int64_t>(in.take<std::uint64_t>());
     auto command = take_long_text(in);
-    if (!TROUPE_MUTANT(G4))
+    if (!TROUPE_MUTANT(snapshot_omits_timers))
       made.set_timer(std::move(name), due, std::move(command));
   }
   while (in.sound() && in.left() > 0) {
@@ -115,11 +115,11 @@ std::optional<agenda> agenda::decode(std::string_view bytes) {
     const auto sender = take_sender(in);
     const auto silence = in.take<std::uint64_t>();
     if (silence >> 62 != 0
-        || (!TROUPE_MUTANT(W4) && !made.monitors_.set(name, {sender, static_cast<std::int64_t>(silence)})))
+        || (!TROUPE_MUTANT(snapshot_omits_monitors) && !made.monitors_.set(name, {sender, static_cast<std::int64_t>(silence)})))
       return std::nullopt;
   }
   made.now_ = time;
-  if (TROUPE_MUTANT(G1))
+  if (TROUPE_MUTANT(snapshot_omits_effects))
     made.acknowledge(last);
   return in.complete() ? std::optional{std::move(made)} : std::nullopt;
 }

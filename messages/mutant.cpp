@@ -1,5 +1,7 @@
 #include "messages/mutant.hpp"
 
+#include "messages/mutant_names.hpp"
+
 #ifdef TROUPE_MUTANTS
 
 #include <algorithm>
@@ -192,7 +194,8 @@ std::span<const mutant_row> all_mutants() {
 }
 
 bool wake_mutant(std::string_view name) {
-  const auto row = std::find_if(rows.begin(), rows.end(), [&](const mutant_row& each) { return each.name == name; });
+  const auto row =
+      std::find_if(rows.begin(), rows.end(), [&](const mutant_row& each) { return names_mutant(name, each); });
   if (row == rows.end())
     return false;
   chosen_mutant = row->what;

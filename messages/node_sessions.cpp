@@ -1,6 +1,6 @@
 #include "messages/node_sessions.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
 #include "messages/wire.hpp"
 
@@ -101,7 +101,7 @@ std::optional<term_number> session_table::marked_in(const request_name& request)
 }
 
 void session_table::open(const session_header& header, term_number term) {
-  if (TROUPE_MUTANT(C5) && open_.left > 0 && open_.number == rows_.at(open_.disk).next)
+  if (TROUPE_MUTANT(partial_batch_as_whole) && open_.left > 0 && open_.number == rows_.at(open_.disk).next)
     rows_.at(open_.disk).next += open_.left;
   const auto& id = header.id;
   auto& known = rows_[id.disk];
@@ -118,7 +118,7 @@ session_table::stretch session_table::judge(term_number term) const {
   if (open_.left == 0 || open_.term != term)
     return {};
   const auto& known = rows_.at(open_.disk);
-  if (open_.number == 0 || (open_.number > known.next && !TROUPE_MUTANT(C6)))
+  if (open_.number == 0 || (open_.number > known.next && !TROUPE_MUTANT(runs_after_gap)))
     return {verdict::gap, open_.left};
   if (open_.number < known.next)
     return {verdict::repeated,
@@ -150,7 +150,7 @@ std::string session_table::encode() const {
     put_session_disk(bytes, disk);
     out.put(each.boot).put(each.start).put(each.next);
   }
-  if (open_.left > 0 && !TROUPE_MUTANT(C3_open)) {
+  if (open_.left > 0 && !TROUPE_MUTANT(snapshot_omits_batch_header)) {
     put_session_disk(bytes, open_.disk);
     out.put(open_.term.value()).put(open_.number).put(open_.left);
   }

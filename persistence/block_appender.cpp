@@ -1,6 +1,6 @@
 #include "persistence/block_appender.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "persistence/segment.hpp"
 
 #include <algorithm>
@@ -37,7 +37,7 @@ void block_appender::append(std::span<const std::string_view> parts, bool sync_f
 void block_appender::write_buffer(bool is_last) {
   const std::string_view padded{buffer(), whole_blocks(used_)};
   std::memset(buffer() + used_, 0, padded.size() - used_);
-  needs_sync_ = needs_sync_ || !is_last || TROUPE_MUTANT(P1_log);
+  needs_sync_ = needs_sync_ || !is_last || TROUPE_MUTANT(log_not_synced);
   needs_sync_ ? file_->write_at(buffer_at_, padded) : file_->write_durably(buffer_at_, padded);
   const auto finished = used_ - used_ % sizeof(block);
   used_ -= finished;
@@ -46,7 +46,7 @@ void block_appender::write_buffer(bool is_last) {
 }
 
 void block_appender::sync() {
-  if (needs_sync_ && !TROUPE_MUTANT(P1_log))
+  if (needs_sync_ && !TROUPE_MUTANT(log_not_synced))
     file_->sync_data();
   needs_sync_ = false;
   synced_at_ = buffer_at_;

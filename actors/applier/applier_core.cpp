@@ -6,6 +6,7 @@
 #include "messages/feature_level.hpp"
 #include "messages/features.hpp"
 #include "messages/long_answers.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
 
 #include <functional>
@@ -121,7 +122,7 @@ void applier_core::store_checkpoint(bool must_sync) {
 
 // Time rises only where a leader's batch begins. So timers fire at the same index, however the batches were cut.
 void applier_core::pass_time(const entries& batch) {
-  if (agenda_ == nullptr || (TROUPE_MUTANT(G5) && !batch.is_done()))
+  if (agenda_ == nullptr || (TROUPE_MUTANT(command_overtakes_timer) && !batch.is_done()))
     return;
   const auto next = batch.is_done() ? batch.last() : batch.next_index();
   for (timed_ = std::max(timed_, batch.batches().front().first().before()); timed_ < next;) {
@@ -138,7 +139,7 @@ void applier_core::apply_commands(entries& batch) {
   const bool runs = next.what == verdict::next || next.what == verdict::unnumbered;
   const bool is_own = next.what == verdict::next && next.id == own_.id && next.first + next.count > own_.first;
   std::size_t most = next.count;
-  if (agenda_ != nullptr && !TROUPE_MUTANT(G5))
+  if (agenda_ != nullptr && !TROUPE_MUTANT(command_overtakes_timer))
     most = std::min<std::size_t>(most, timed_.next() - batch.next_index());
   std::string whole;
   pieces_.enter(batch.next_term());
@@ -314,7 +315,7 @@ void applier_core::compare_hashes(const entry_view& place) {
 
 // A read waits until its index is applied: those entries may still be coming from the disk.
 void applier_core::handle(answer_queries request) {
-  if (request.at <= applied_ || TROUPE_MUTANT(Q5)) {
+  if (request.at <= applied_ || TROUPE_MUTANT(reads_before_apply)) {
     if (agenda_ != nullptr)
       work_.emplace_back(std::move(request));
     else
@@ -357,7 +358,7 @@ void applier_core::wake_at(instant due) {
 void applier_core::advance(answer_queries& request) {
   auto next = std::move(request);
   work_.pop_front();
-  if (const auto due = agenda_->next_due(); due && *due <= next.log_time && !TROUPE_MUTANT(G6)) {
+  if (const auto due = agenda_->next_due(); due && *due <= next.log_time && !TROUPE_MUTANT(read_overtakes_timer)) {
     next.at = applied_.next();
     handle(std::move(next));
   } else {
@@ -366,7 +367,7 @@ void applier_core::advance(answer_queries& request) {
 }
 
 void applier_core::advance(queries& batch) {
-  answer(batch.advance(TROUPE_MUTANT(V11) && tip_ ? tip_->fork() : *machine_));
+  answer(batch.advance(TROUPE_MUTANT(reads_speculative_state) && tip_ ? tip_->fork() : *machine_));
   if (batch.is_done())
     work_.pop_front();
 }
@@ -393,7 +394,7 @@ void applier_core::advance(visit_machines& request) {
 void applier_core::advance(evaluation_workload& block) {
   const auto& asked = block.asked;
   if (!std::exchange(block.has_tip, true)) {
-    if (tip_ && (tip_->ends_at() <= now_ || (tip_->epoch() != asked.epoch && !TROUPE_MUTANT(V5))))
+    if (tip_ && (tip_->ends_at() <= now_ || (tip_->epoch() != asked.epoch && !TROUPE_MUTANT(fork_outlives_term))))
       tip_.reset();
     if (!tip_)
       tip_.emplace(*machine_, tip::origin{std::max(applied_, resumed()), level_, sessions_, pieces_, asked.epoch},
@@ -448,11 +449,11 @@ void applier_core::handle(take_state_view request) {
 void applier_core::advance(take_state_view request) {
   state_view_taken taken{group_, {}, nullptr};
   // The peer asks again later if the state is ahead of the log, or between the pieces of a command.
-  if (applied_ >= resumed() && (pieces_.empty() || TROUPE_MUTANT(V14))) {
+  if (applied_ >= resumed() && (pieces_.empty() || TROUPE_MUTANT(snapshot_between_pieces))) {
     if (on_disk_)
       store_checkpoint(true);
     taken = {group_,
-             TROUPE_MUTANT(P9) ? applied_.before() : applied_,
+             TROUPE_MUTANT(snapshot_index_off_by_one) ? applied_.before() : applied_,
              views_.guard_snapshot(request.omits_state ? view_of({}) : machine_->save()),
              level_,
              sessions_,
@@ -476,7 +477,7 @@ void applier_core::advance(const load_snapshot& request) {
     return;
   }
   auto loaded = load_agenda(std::exchange(built_.agenda, {}), agenda_ != nullptr);
-  if (!TROUPE_MUTANT(S7))
+  if (!TROUPE_MUTANT(ignores_failed_restore))
     built_.state->take_place();
   if (agenda_ != nullptr)
     *agenda_ = std::move(loaded);

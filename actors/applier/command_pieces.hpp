@@ -3,7 +3,7 @@
 /// See docs/decisions/0024-scripts.md.
 #pragma once
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "troupe/entry.hpp"
 #include "troupe/state_machine.hpp"
 
@@ -20,7 +20,7 @@ public:
 
   /// The log has reached an entry of `term`. An earlier leader's command will never come.
   void enter(term_number term) {
-    if (!pieces_.empty() && term != term_ && !TROUPE_MUTANT(V13))
+    if (!pieces_.empty() && term != term_ && !TROUPE_MUTANT(pieces_outlive_term))
       pieces_.clear();
   }
 

@@ -4,7 +4,7 @@
 #include "messages/allocation_meter.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/fork_abandoned.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
 
 #include <stdexcept>
@@ -20,7 +20,7 @@ std::size_t bytes_before_last(const evaluate_entries& asked) {
 
 bool runs_on_tip(const session_table::stretch& next) {
   using verdict = session_table::verdict;
-  return next.what == verdict::next || next.what == verdict::unnumbered || TROUPE_MUTANT(V3);
+  return next.what == verdict::next || next.what == verdict::unnumbered || TROUPE_MUTANT(fork_runs_duplicate);
 }
 
 } // namespace
@@ -42,7 +42,7 @@ void tip::add(const std::vector<entry_batch>& batches) {
 
 bool tip::catch_up(instant now) {
   // Within the usual life of a tip, hardly any node leads twice.
-  const duration life = TROUPE_MUTANT(V5) ? std::chrono::seconds{60} : least_life;
+  const duration life = TROUPE_MUTANT(fork_outlives_term) ? std::chrono::seconds{60} : least_life;
   if (!ends_at_)
     ends_at_ = now + std::max(life, 10 * (now - forked_at_));
   if (noted_.empty() || is_costly()) {
@@ -116,7 +116,7 @@ void tip::evaluate(const entry_view& entry, const evaluate_entries& asked, entry
   const auto piece_bytes = std::max<std::size_t>(std::min(asked.piece_bytes, limits.bytes), 1);
   const bool is_split = result.may_split && content.size() > piece_bytes;
   const bool fits = is_split || content.size() <= limits.bytes;
-  is_spoiled_ = (result.has_spoiled_fork || !fits) && !TROUPE_MUTANT(V4);
+  is_spoiled_ = (result.has_spoiled_fork || !fits) && !TROUPE_MUTANT(fork_outlives_abort);
   if (!is_split)
     return out.add(entry.kind, fits ? content : entry.content);
   for (std::size_t at = 0; at < content.size(); at += piece_bytes, last_ = last_.next())

@@ -1,6 +1,6 @@
 #include "actors/members/history.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <iterator>
 
@@ -11,7 +11,7 @@ member_history::member_history(const recovered_members& recovered)
     : logged_{{log_index{}, recovered.known.version == 0 ? recovered.known : membership{}}}, ids_{newest().ids()},
       committed_{recovered.known}, linked_{recovered.known} {
   for (const auto& [index, members] : recovered.logged)
-    if (!TROUPE_MUTANT(M2) || members.version <= recovered.known.version)
+    if (!TROUPE_MUTANT(restart_ignores_new_members) || members.version <= recovered.known.version)
       add(index, members);
 }
 
@@ -40,7 +40,7 @@ void member_history::append(const entry_batch& batch) {
 }
 
 void member_history::truncate_from(log_index index) {
-  if (TROUPE_MUTANT(M3))
+  if (TROUPE_MUTANT(keeps_truncated_members))
     return;
   logged_.erase(logged_.lower_bound(index), logged_.end());
   ids_ = newest().ids();
@@ -68,11 +68,11 @@ void member_history::hear(const linked_members& linked) {
 bool member_history::hears(peer_id id) const {
   const auto* known = committed_.find(id);
   const auto* on_link = linked_.members.find(id);
-  return (known != nullptr && on_link != nullptr && known->since == on_link->since) || TROUPE_MUTANT(E13);
+  return (known != nullptr && on_link != nullptr && known->since == on_link->since) || TROUPE_MUTANT(accepts_removed_node);
 }
 
 bool member_history::is_behind() const {
-  return newest().version < committed_.version && !TROUPE_MUTANT(M7);
+  return newest().version < committed_.version && !TROUPE_MUTANT(new_disk_uses_old_members);
 }
 
 bool member_history::may_run(peer_id self) const {

@@ -1,7 +1,7 @@
 #include "actors/peer/agenda_driver.hpp"
 
 #include "messages/monitor_commands.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 namespace troupe {
 
@@ -42,7 +42,7 @@ void agenda_driver::follow_leadership() {
     return;
   if (handed_ > done_)
     peer_.emit(effects_due{});
-  if (!TROUPE_MUTANT(G3))
+  if (!TROUPE_MUTANT(skips_earlier_effects))
     handed_ = done_;
   proposed_ = {};
   retries_at_ = {};
@@ -55,13 +55,13 @@ void agenda_driver::hand_out_effects() {
     return;
   peer_.emit(effects_due{{std::ranges::upper_bound(oldest, handed_, {}, &effect::id), oldest.end()}});
   handed_ = oldest.back().id;
-  if (TROUPE_MUTANT(G2))
+  if (TROUPE_MUTANT(acknowledges_effects_early))
     done_ = handed_;
 }
 
 // A timer may emit effects and set itself again. So at the bound it waits, like any command.
 std::optional<std::int64_t> agenda_driver::next_due() const {
-  return peer_.has_too_many_effects || TROUPE_MUTANT(G7) ? std::nullopt : report_->next_due;
+  return peer_.has_too_many_effects || TROUPE_MUTANT(no_entry_for_timer) ? std::nullopt : report_->next_due;
 }
 
 bool agenda_driver::wants_entry() const {

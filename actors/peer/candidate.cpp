@@ -1,11 +1,13 @@
 #include "actors/peer/candidate.hpp"
 
+#include "messages/mutant_names.hpp"
+
 namespace troupe::role {
 
 next_role candidate::start() {
   if (!is_pre_vote_) {
     ++peer_.counters.elections_started;
-    peer_.vote = {peer_.term().next(), TROUPE_MUTANT(E3) ? nobody : peer_.self, peer_.vote.lost};
+    peer_.vote = {peer_.term().next(), TROUPE_MUTANT(own_vote_not_recorded) ? nobody : peer_.self, peer_.vote.lost};
   }
   if (is_pre_vote_ && cause_ == election_cause::death) {
     // It keeps its leader and its timer, so nothing is lost if the links were wrong.
@@ -52,7 +54,7 @@ next_role candidate::handle(const vote_reply& reply) {
       reply.pre_vote == is_pre_vote_ && reply.round == round_ && (is_pre_vote_ || reply.about.term == peer_.term());
   if (is_current && peer_.clock.has_wall())
     peer_.clock.clocks.note(from, reply.wall_time, began_at_, peer_.now);
-  if ((is_current && peer_.members().is_voter(from) && peer_.history.hears(from)) || TROUPE_MUTANT(E10))
+  if ((is_current && peer_.members().is_voter(from) && peer_.history.hears(from)) || TROUPE_MUTANT(counts_stale_votes))
     return count(from, reply.granted);
   ++peer_.counters.stale_replies_dropped;
   return {};
@@ -79,7 +81,7 @@ next_role candidate::tick() {
   if (peer_.now < asks_again_at_)
     return {};
   // Those voters may have heard the dead leader a moment before, or their promise of a read lease may have ended.
-  if (((is_pre_vote_ && cause_ == election_cause::death) || peer_.may_promise()) && !TROUPE_MUTANT(K12))
+  if (((is_pre_vote_ && cause_ == election_cause::death) || peer_.may_promise()) && !TROUPE_MUTANT(no_retry_of_refused_votes))
     votes_.forget_refusals();
   ask_for_votes();
   return {};

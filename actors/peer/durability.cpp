@@ -1,7 +1,7 @@
 #include "actors/peer/durability.hpp"
 
 #include "messages/disk_write.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -33,7 +33,7 @@ peer_message as_refusal(peer_message reply, term_number term) {
 
 void durability::cut(log_index from) {
   auto& entries = next_.append;
-  std::erase_if(entries, [from](const entry_batch& each) { return each.first() >= from && !TROUPE_MUTANT(R12); });
+  std::erase_if(entries, [from](const entry_batch& each) { return each.first() >= from && !TROUPE_MUTANT(deposed_leader_sends); });
   if (!entries.empty() && entries.back().first() < from && entries.back().last() >= from)
     entries.back() = entries.back().slice(entries.back().first(), from.before());
   if (from <= written_last_)
@@ -74,7 +74,7 @@ void durability::release(std::vector<peer_message>& out) {
   for (auto& each : fresh_) {
     const bool needs_log = each.what.log > log_index{} && each.what.log > durable_last();
     each.until = needs_log ? newest_ : each.what.vote ? newest_vote_ : write_id{};
-    if (each.until <= completed_ || TROUPE_MUTANT(P1)) {
+    if (each.until <= completed_ || TROUPE_MUTANT(replies_before_sync)) {
       out.push_back(std::move(each.message));
       continue;
     }

@@ -1,5 +1,6 @@
 #include "actors/peer/evaluations.hpp"
 
+#include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
 #include "troupe/evaluation_watch.hpp"
 
@@ -30,7 +31,7 @@ std::optional<raft_event::evaluated> evaluations::advance(log_index fed) {
     return std::nullopt;
   if (!results_.empty())
     return take_result(*leading);
-  if ((state.commit < mark_ && !TROUPE_MUTANT(V15)) || state.applied < awaited_ || reporter_.is_reporting())
+  if ((state.commit < mark_ && !TROUPE_MUTANT(runs_before_intent_commits)) || state.applied < awaited_ || reporter_.is_reporting())
     return std::nullopt;
   // These blocks use up their session's numbers. So no node sends the request to the next leader, and stops that too.
   // A queue of slow requests must not outlast its clients' deadlines either, or it would keep all others out.

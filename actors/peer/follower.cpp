@@ -1,6 +1,7 @@
 #include "actors/peer/follower.hpp"
 
 #include "actors/peer/append.hpp"
+#include "messages/mutant_names.hpp"
 
 namespace troupe::role {
 
@@ -47,7 +48,7 @@ void follower::append(const append_entries& request, append_reply reply) {
     peer_.append(batch);
   reply.last = peer_.log.last_index();
   // Entries behind what the request has proven may be another leader's: they are neither committed nor acknowledged.
-  peer_.set_commit(std::min(request.commit, TROUPE_MUTANT(R4) ? reply.last : plan.proven));
+  peer_.set_commit(std::min(request.commit, TROUPE_MUTANT(commits_unmatched) ? reply.last : plan.proven));
   if (request.commit == peer_.commit && peer_.log.term_at(peer_.commit) == peer_.term()) {
     peer_.up_to_date_at = peer_.now;
     peer_.confirm(request.times.confirmed); // The request may have lain in a socket for long.
@@ -60,7 +61,7 @@ void follower::append(const append_entries& request, append_reply reply) {
   }
   reply.success = true;
   // A heartbeat's reply does not wait for the disk, so it names only what is durable already.
-  reply.match = request.batches.empty() ? durable : TROUPE_MUTANT(R3) ? reply.last : plan.proven;
+  reply.match = request.batches.empty() ? durable : TROUPE_MUTANT(acknowledges_unmatched) ? reply.last : plan.proven;
   disk.send(reply, rests_on::log_up_to(reply.match));
 }
 

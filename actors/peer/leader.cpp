@@ -1,6 +1,7 @@
 #include "actors/peer/leader.hpp"
 
 #include "messages/features.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
@@ -34,7 +35,7 @@ void leader::end(refusal why) {
 std::optional<refusal> leader::propose(entry_block block, bool has_requests) {
   if (proposed_bytes(block) > peer_.options.limits.proposal_bytes)
     return refusal::too_large;
-  if ((!log_.can_accept(block) && !TROUPE_MUTANT(R8)) || !has_room_at_quorum())
+  if ((!log_.can_accept(block) && !TROUPE_MUTANT(unbounded_uncommitted)) || !has_room_at_quorum())
     return refusal::busy;
   if (!keep_time())
     return refusal::no_leader;
@@ -80,14 +81,14 @@ void leader::flush(instant lease_time) {
     confirm_reads(); // A leader alone is its own quorum.
   if (is_leased) {
     peer_.counters.lease_reads += reads_.size();
-    reads_.confirm_all(TROUPE_MUTANT(K13) ? log_index{} : peer_.commit, peer_.out.confirmed_reads);
+    reads_.confirm_all(TROUPE_MUTANT(lease_read_ignores_commit) ? log_index{} : peer_.commit, peer_.out.confirmed_reads);
   }
 }
 
 // While members change, the voters who have promised may cease to be a quorum.
 bool leader::may_lease() const {
   return read_lease_.is_enabled() && has_feature(peer_.levels.in_force, feature::read_leases) && own_term_commit()
-      && (!are_members_changing() || TROUPE_MUTANT(K10));
+      && (!are_members_changing() || TROUPE_MUTANT(lease_during_member_change));
 }
 
 // Entries go to the leader's disk and to the followers at the same time (thesis 10.2.1).
@@ -160,7 +161,7 @@ next_role leader::handle(const follower_heard& report) {
     one.confirmed_at = std::max(one.confirmed_at, report.sent_at);
     if (read_lease_.is_granted_by(report.times->lease))
       one.lease_round = std::max(one.lease_round, report.read_round);
-    if (TROUPE_MUTANT(K9))
+    if (TROUPE_MUTANT(lease_without_quorum))
       read_lease_.grant(one.lease_round);
     time_.note_reply(report.follower, *report.times, report.sent_at, one.clock);
   }
@@ -169,12 +170,12 @@ next_role leader::handle(const follower_heard& report) {
 
 // Only an entry of the leader's own term is committed by counting (§5.4.2). Its own copy counts once it is durable.
 next_role leader::advance() {
-  const auto own = TROUPE_MUTANT(R11) ? peer_.log.last_index() : peer_.disk.durable_last();
+  const auto own = TROUPE_MUTANT(counts_unsynced_entry) ? peer_.log.last_index() : peer_.disk.durable_last();
   auto held = at_quorum(&follower_progress::match, own);
-  if (TROUPE_MUTANT(M11))
+  if (TROUPE_MUTANT(joint_ignores_old_voters))
     held = majority_value(peer_.members().incoming,
                           [&](auto id) { return id == peer_.self ? own : followers_[id].match; });
-  if (held > peer_.commit && (peer_.log.term_at(held) == peer_.term() || TROUPE_MUTANT(R1)))
+  if (held > peer_.commit && (peer_.log.term_at(held) == peer_.term() || TROUPE_MUTANT(commits_old_term)))
     peer_.set_commit(held);
   log_.forget_committed();
   confirm_reads();
@@ -183,7 +184,7 @@ next_role leader::advance() {
 }
 
 std::optional<log_index> leader::own_term_commit() const {
-  return peer_.commit > before_term_ || TROUPE_MUTANT(Q2) ? std::optional{peer_.commit} : std::nullopt;
+  return peer_.commit > before_term_ || TROUPE_MUTANT(reads_before_first_commit) ? std::optional{peer_.commit} : std::nullopt;
 }
 
 void leader::confirm_reads() {
@@ -191,7 +192,7 @@ void leader::confirm_reads() {
     read_lease_.grant(at_quorum(&follower_progress::lease_round, reads_.round()));
   acknowledged_round_ = at_quorum(&follower_progress::read_round, reads_.round());
   peer_.out.confirmed_reads =
-      reads_.confirm(TROUPE_MUTANT(Q1) ? reads_.round() : acknowledged_round_, own_term_commit());
+      reads_.confirm(TROUPE_MUTANT(reads_without_quorum) ? reads_.round() : acknowledged_round_, own_term_commit());
 }
 
 // -- staying leader --------------------------------------------------------------------------------------------------
@@ -242,7 +243,7 @@ next_role leader::tick(bool was_paused) {
   looks_at_ = is_idle() ? next_idle_beat(now, times.idle_heartbeat) : now + times.heartbeat;
   // A leader that no quorum answers steps down (thesis 6.2).
   const bool has_quorum = at_quorum(&follower_progress::sent_at, now) > now - times.election_timeout_max;
-  if (const bool is_stalled = now >= lease_until(); is_stalled || (!has_quorum && !TROUPE_MUTANT(E8))) {
+  if (const bool is_stalled = now >= lease_until(); is_stalled || (!has_quorum && !TROUPE_MUTANT(no_check_quorum))) {
     peer_.warn("event=step_down reason=", was_paused ? "paused" : is_stalled ? "disk_stalled" : "no_quorum");
     return {next_role::follower};
   }

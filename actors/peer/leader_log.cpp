@@ -1,6 +1,6 @@
 #include "actors/peer/leader_log.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
 
 #include <algorithm>
@@ -17,7 +17,7 @@ bool only_acknowledges_effects(const entry_block& block) {
 } // namespace
 
 void leader_log::append(entry_block block, bool has_requests) {
-  if (has_requests || (!held_.empty() && !TROUPE_MUTANT(V7)))
+  if (has_requests || (!held_.empty() && !TROUPE_MUTANT(proposal_overtakes_evaluation)))
     held_.push(std::move(block), has_requests, peer_.now);
   else if (only_acknowledges_effects(block))
     append_at(std::move(block), peer_.log.last_time());
@@ -37,7 +37,7 @@ bool leader_log::append_evaluated(const raft_event::evaluated& event) {
     held_.drop(event.block.count);
   else if (first_entry(event.block).kind == entry_kind::mark)
     held_.note_mark();
-  append_at(event.block, TROUPE_MUTANT(V6) ? present() : std::max(event.leader_time, peer_.log.last_time()));
+  append_at(event.block, TROUPE_MUTANT(evaluation_gets_later_time) ? present() : std::max(event.leader_time, peer_.log.last_time()));
   while (!held_.empty() && !held_.has_requests_first() && has_room_for(held_.front())) {
     append_at(held_.front(), present());
     held_.drop(held_.front().count);

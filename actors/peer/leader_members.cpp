@@ -1,5 +1,6 @@
 // How a leader changes the members (paper §6).
 #include "actors/peer/leader.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
 
 namespace troupe::role {
@@ -19,7 +20,7 @@ bool leader::is_caught_up(peer_id id) const {
 
 std::string leader::why_not_now(const change_request& request) const {
   // Until then an earlier leader's change may be under way that this log knows nothing of.
-  if (peer_.commit <= before_term_ && !TROUPE_MUTANT(M1))
+  if (peer_.commit <= before_term_ && !TROUPE_MUTANT(changes_voters_early))
     return "the leader has not committed an entry of its term yet";
   if (are_members_changing())
     return "a change of members is under way, and no majority has it yet";
@@ -57,7 +58,7 @@ change_step leader::change_members(const change_request& request) {
     return {kind::refused, why};
   if (request.what == change_request::kind::promote && !is_caught_up(request.id))
     return {kind::later, node_name(request.id) + " is not connected, has no room, or has not caught up"};
-  if (TROUPE_MUTANT(M1) && peer_.commit <= before_term_ && step.members.is_joint()) {
+  if (TROUPE_MUTANT(changes_voters_early) && peer_.commit <= before_term_ && step.members.is_joint()) {
     --step.members.version;
     step.members = leave_joint(step.members);
   } else if (!is_quorum(step.members.ids(), [this](peer_id id) { return is_caught_up(id); })) {
@@ -73,7 +74,7 @@ change_step leader::change_members(const change_request& request) {
 }
 
 void leader::append_configuration(const membership& next) {
-  if (!TROUPE_MUTANT(K10))
+  if (!TROUPE_MUTANT(lease_during_member_change))
     read_lease_.release();
   if (log_.append_configuration(next))
     adopt_configuration();

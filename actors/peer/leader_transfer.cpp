@@ -1,6 +1,7 @@
 // Leadership transfer (thesis 3.10). The leader takes nothing new, finishes what it took, and asks a follower that has
 // everything to run at once. If none does, it goes on.
 #include "actors/peer/leader.hpp"
+#include "messages/mutant_names.hpp"
 
 namespace troupe::role {
 
@@ -58,7 +59,7 @@ void leader::advance_transfer() {
     until = peer_.now + 3 * timeout; // Two elections may fail.
   asked_at = peer_.now;
   peer_.info("event=hands_over heir=", next);
-  TROUPE_MUTANT(K11) ? read_lease_.release() : read_lease_.disable(); // A paused heir may read the request at any time.
+  TROUPE_MUTANT(lease_after_transfer) ? read_lease_.release() : read_lease_.disable(); // A paused heir may read the request at any time.
   peer_.disk.send(timeout_now{peer_.to(next)});
 }
 

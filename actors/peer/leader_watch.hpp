@@ -3,7 +3,7 @@
 #pragma once
 
 #include "messages/sighting.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "troupe/types.hpp"
 
 #include <algorithm>
@@ -55,7 +55,7 @@ public:
   void stand_aside() { stands_aside_ = true; }
 
   [[nodiscard]] bool is_dead(instant now) const {
-    if (TROUPE_MUTANT(E15) && std::any_of(seen_.begin(), seen_.end(), [&](const auto& each) {
+    if (TROUPE_MUTANT(no_stickiness_after_failover) && std::any_of(seen_.begin(), seen_.end(), [&](const auto& each) {
           return now >= closed_for_good(each.second);
         }))
       return true;
@@ -93,7 +93,7 @@ private:
 
   [[nodiscard]] instant closed_for_good(const process& known) const {
     const auto& [outward, inward, refused, boot, started] = known;
-    if (TROUPE_MUTANT(E14) && (outward || inward))
+    if (TROUPE_MUTANT(closed_link_means_death) && (outward || inward))
       return std::max(outward.value_or(instant::min()), inward.value_or(instant::min()));
     if (!outward || !inward)
       return instant::max();

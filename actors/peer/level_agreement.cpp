@@ -2,7 +2,7 @@
 
 #include "actors/members/change.hpp"
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 
@@ -21,7 +21,7 @@ versioned_level supported_now_in(const level_report& report) {
 
 // A promise is durable, so it also counts while its node is away.
 versioned_level promised_in(const level_report& report) {
-  return TROUPE_MUTANT(F1) ? report.levels.supported : report.levels.promised;
+  return TROUPE_MUTANT(level_before_promise) ? report.levels.supported : report.levels.promised;
 }
 
 level_outcome prevented_by(peer_id id, const std::string& cause) {
@@ -101,7 +101,7 @@ versioned_level level_agreement::lowest(const membership& members, versioned_lev
     if (!member.is_invited()) {
       const auto report = report_of(id, member);
       const auto theirs = report ? of(*report) : 0;
-      level = lower_of(level, TROUPE_MUTANT(W1) && has_feature(theirs, feature::program_versions) ? level : theirs);
+      level = lower_of(level, TROUPE_MUTANT(switches_version_early) && has_feature(theirs, feature::program_versions) ? level : theirs);
     }
   return level;
 }
@@ -162,7 +162,7 @@ level_outcome level_agreement::why_late(versioned_level level, const context& pe
 }
 
 bool level_agreement::admits(versioned_level promised) const {
-  return covers(promised, higher_of(promising_, to_copy_)) || TROUPE_MUTANT(F3);
+  return covers(promised, higher_of(promising_, to_copy_)) || TROUPE_MUTANT(joins_before_promise);
 }
 
 bool level_agreement::is_settled() const {

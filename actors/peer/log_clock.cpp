@@ -1,6 +1,6 @@
 #include "actors/peer/log_clock.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -30,7 +30,7 @@ void log_clock::begin_term(std::int64_t last_time, instant now) {
 log_clock::output log_clock::step(const context& leader, instant now) {
   if (!has_wall_)
     return {};
-  agreed_ = TROUPE_MUTANT(T1) ? clocks.of(self_, now) : clocks.agreed(leader.members, now);
+  agreed_ = TROUPE_MUTANT(trusts_leader_clock) ? clocks.of(self_, now) : clocks.agreed(leader.members, now);
   if (!base_ && !set(leader, now))
     return {false};
   correct(now);

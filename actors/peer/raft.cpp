@@ -2,6 +2,7 @@
 
 #include "actors/peer/append.hpp"
 #include "actors/peer/vote.hpp"
+#include "messages/mutant_names.hpp"
 #include "troupe/assert.hpp"
 
 namespace troupe {
@@ -23,7 +24,7 @@ void raft::handle_always(raft_event::begin) {
   phase_ = phase::active;
   peer_.began_at = peer_.now;
   peer_.timer.begin(peer_.now);
-  if (peer_.may_promise() && !TROUPE_MUTANT(K4)) // A promise is not durable, so it may have forgotten one.
+  if (peer_.may_promise() && !TROUPE_MUTANT(votes_right_after_start)) // A promise is not durable, so it may have forgotten one.
     peer_.promise.make(longest_read_lease, peer_.now);
   peer_.info("event=begin term=", peer_.term(), " last=", peer_.log.last_index());
   if (peer_.vote.lost != 0)
@@ -54,7 +55,7 @@ void raft::become(next_role next) {
   } else if (next.what == next_role::follower) {
     role_.emplace<role::follower>(peer_);
     peer_.set_leader(nobody);
-    if (TROUPE_MUTANT(E2))
+    if (TROUPE_MUTANT(step_down_frees_vote))
       peer_.vote.voted_for = nobody;
   }
 }
@@ -64,7 +65,7 @@ bool raft::adopt_higher_term(const envelope& about) {
   if (about.term <= peer_.term() || !peer_.history.hears(about.from))
     return false;
   peer_.vote = {about.term, nobody, peer_.vote.lost};
-  if (TROUPE_MUTANT(K3))
+  if (TROUPE_MUTANT(higher_term_ends_promise))
     peer_.promise = {};
   become({next_role::follower});
   return true;
@@ -87,7 +88,7 @@ void raft::handle(raft_event::tick event) {
     return;
   // With a full disk it runs only each third time: as leader it could take no commands.
   if ((!peer_.is_disk_full || ++deferred_elections_ % 3 == 0) && peer_.can_run())
-    return become({TROUPE_MUTANT(E6) ? next_role::candidate : next_role::pre_candidate});
+    return become({TROUPE_MUTANT(no_pre_vote) ? next_role::candidate : next_role::pre_candidate});
   peer_.timer.restart(peer_.now);
   peer_.set_leader(nobody); // Clients hear that there is none, until one is heard again.
 }
@@ -156,9 +157,9 @@ std::string_view raft::grant_vote(const request_vote& request) {
   const bool may_be_voter = peer_.history.committed().version > 0 || peer_.members().is_voter(from);
   if (!peer_.history.hears(from) || !may_be_voter)
     return "the candidate is no voter";
-  if (is_loyal && !request.transfer && !TROUPE_MUTANT(E6))
+  if (is_loyal && !request.transfer && !TROUPE_MUTANT(no_pre_vote))
     return "it believes that a current leader exists (§6)";
-  if (peer_.promise.binds(peer_.now) && !request.transfer && !(TROUPE_MUTANT(K1) && peer_.watch.is_dead(peer_.now)))
+  if (peer_.promise.binds(peer_.now) && !request.transfer && !(TROUPE_MUTANT(dead_leader_ends_promise) && peer_.watch.is_dead(peer_.now)))
     return "it has promised a read lease";
   if (request.pre_vote)
     return would_grant ? "" : why_vote_is_refused(peer_.vote, peer_.log.last_position(), request);
@@ -171,7 +172,7 @@ std::string_view raft::grant_vote(const request_vote& request) {
 }
 
 void raft::handle(const vote_reply& reply) {
-  if (!(TROUPE_MUTANT(E5) && reply.pre_vote) && adopt_higher_term(reply.about))
+  if (!(TROUPE_MUTANT(ignores_pre_vote_term) && reply.pre_vote) && adopt_higher_term(reply.about))
     return;
   if (is_candidate())
     return become(std::get<role::candidate>(role_).handle(reply));

@@ -1,5 +1,6 @@
 #include "actors/peer/raft_state.hpp"
 
+#include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
 
@@ -18,14 +19,14 @@ raft_state::raft_state(peer_id self, group_id group, const recovered_members& me
       vote = {at.term, nobody, vote.lost};
     history.commit(commit = at.index);
     // A durable snapshot stands for the log, whatever that has: power may have gone between the two writes.
-    if (!log.has(at) || TROUPE_MUTANT(S2_start)) {
+    if (!log.has(at) || TROUPE_MUTANT(restart_drops_suffix)) {
       log.begin_behind(at, time);
       disk = {recovered.vote, at.index};
       disk.start_at({at, time, at.index});
     }
   }
   TROUPE_ASSERT(commit >= log.base().index, "a snapshot stands for what the log has forgotten");
-  if (TROUPE_MUTANT(E4))
+  if (TROUPE_MUTANT(term_from_log))
     vote = {log.last_position().term, nobody};
 }
 
@@ -64,7 +65,7 @@ void raft_state::cut(log_index from) {
 }
 
 void raft_state::set_commit(log_index index) {
-  if (index <= commit && !TROUPE_MUTANT(R14))
+  if (index <= commit && !TROUPE_MUTANT(commit_index_falls))
     return;
   TROUPE_ASSERT(index <= log.last_index(), "nothing is committed that is not in the log",
                 "entry " + text(index) + " is to be, and the log ends at " + text(log.last_index()));

@@ -12,6 +12,7 @@
 #include "actors/peer/read_lease.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/features.hpp"
+#include "messages/mutant_names.hpp"
 
 namespace troupe {
 
@@ -47,7 +48,7 @@ struct raft_state {
   [[nodiscard]] const configuration& members() const { return history.ids(); }
   [[nodiscard]] envelope to(peer_id receiver) const { return {group, self, receiver, term()}; }
   /// Not while its log may lack what it has acknowledged (`hard_state::lost`).
-  [[nodiscard]] bool can_vote() const { return vote.lost == 0 || TROUPE_MUTANT(L1); }
+  [[nodiscard]] bool can_vote() const { return vote.lost == 0 || TROUPE_MUTANT(votes_after_log_loss); }
   [[nodiscard]] instant disk_stalls_at() const { return disk.stalls_at(options.times.election_timeout_min); }
   /// A peer whose disk hangs could not record its own vote.
   [[nodiscard]] bool can_run() const { return history.may_run(self) && can_vote() && now < disk_stalls_at(); }
@@ -55,7 +56,7 @@ struct raft_state {
   [[nodiscard]] bool may_promise() const { return has_feature(levels.own.promised, feature::read_leases); }
   /// Returns from when it may stand for election, unless its leader asks for that.
   [[nodiscard]] instant may_stand_at() const {
-    return std::max(TROUPE_MUTANT(K2) ? instant{} : promise.until(), deferred_until);
+    return std::max(TROUPE_MUTANT(campaigns_despite_promise) ? instant{} : promise.until(), deferred_until);
   }
   /// An election is due. Returns true, and defers it briefly, if this replica could not serve at once.
   [[nodiscard]] bool defer_election();
@@ -67,7 +68,7 @@ struct raft_state {
     reply.about = to(request.about.from);
     reply.incarnation = request.incarnation;
     reply.number = request.number;
-    reply.read_round = request.about.term == term() || TROUPE_MUTANT(Q4) ? request.read_round : 0;
+    reply.read_round = request.about.term == term() || TROUPE_MUTANT(old_term_confirms_read) ? request.read_round : 0;
     reply.lost = vote.lost;
     return reply;
   }

@@ -1,16 +1,16 @@
 #include "actors/peer/read_lease.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 namespace troupe {
 
 // The last quarter is the margin for drift: a follower's clock may run a third faster than the leader's.
 duration read_lease::usable() const {
-  return TROUPE_MUTANT(K6) ? length_ : length_ - length_ / 4;
+  return TROUPE_MUTANT(lease_ignores_drift) ? length_ : length_ - length_ / 4;
 }
 
 bool read_lease::holds(instant now) const {
-  return (TROUPE_MUTANT(K8) ? newest_.opened_at : now) < until_;
+  return (TROUPE_MUTANT(lease_checked_early) ? newest_.opened_at : now) < until_;
 }
 
 void read_lease::request(std::uint64_t round, instant now) {
@@ -21,7 +21,7 @@ void read_lease::request(std::uint64_t round, instant now) {
 
 void read_lease::grant(std::uint64_t round) {
   for (; !requested_.empty() && requested_.front().round <= round; requested_.pop_front())
-    until_ = (TROUPE_MUTANT(K5) ? newest_ : requested_.front()).opened_at + usable();
+    until_ = (TROUPE_MUTANT(lease_starts_late) ? newest_ : requested_.front()).opened_at + usable();
 }
 
 void read_lease::release() {

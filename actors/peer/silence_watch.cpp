@@ -1,6 +1,6 @@
 #include "actors/peer/silence_watch.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 namespace troupe {
 
@@ -15,11 +15,11 @@ std::vector<down_notice> silence_watch::step(const std::map<peer_id, std::int64_
   std::vector<down_notice> overdue;
   for (const auto& [node, allowed] : shortest) {
     auto& contact = contacts_.try_emplace(node, peer.now).first->second;
-    if (const auto found = followers.find(node); found != followers.end() && !TROUPE_MUTANT(W8))
+    if (const auto found = followers.find(node); found != followers.end() && !TROUPE_MUTANT(live_follower_as_silent))
       contact = std::max(contact, found->second.sent_at + times.heartbeat); // Its next reply was not due before.
     const auto silence = std::chrono::floor<std::chrono::microseconds>(peer.now - contact);
     if (node != peer.state.self && silence >= times.election_timeout_max && silence.count() >= allowed
-        && !TROUPE_MUTANT(W7))
+        && !TROUPE_MUTANT(silence_not_reported))
       overdue.push_back({down_reason::node_silent, {node}, silence.count()});
   }
   return overdue;

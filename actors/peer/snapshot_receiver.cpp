@@ -1,12 +1,13 @@
 #include "actors/peer/snapshot_receiver.hpp"
 
 #include "messages/disk_space.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/snapshot_content.hpp"
 
 namespace troupe {
 
 void snapshot_receiver::handle(const install_snapshot& piece) {
-  if (piece.at.index <= peer_.commit && !TROUPE_MUTANT(S4)) // It has nothing new, and both logs agree up to there.
+  if (piece.at.index <= peer_.commit && !TROUPE_MUTANT(installs_stale_snapshot)) // It has nothing new, and both logs agree up to there.
     return answer(piece, piece.size_bytes, std::min(piece.at.index, peer_.disk.durable_last()));
   if (lacks_room() && peer_.now < shortage_.retries_at)
     return; // Without a reply, the leader sends no more pieces. It only asks, once per heartbeat.
@@ -74,8 +75,8 @@ void snapshot_receiver::give_up() {
 void snapshot_receiver::install(const transfer& done) {
   const auto& [at, time, size_bytes] = done.what;
   peer_.note_snapshot(done.what);
-  if (at.index > peer_.commit || TROUPE_MUTANT(S4)) {
-    if ((peer_.log.has(at) && !TROUPE_MUTANT(S2)) || TROUPE_MUTANT(S3)) {
+  if (at.index > peer_.commit || TROUPE_MUTANT(installs_stale_snapshot)) {
+    if ((peer_.log.has(at) && !TROUPE_MUTANT(install_drops_suffix)) || TROUPE_MUTANT(install_keeps_conflict)) {
       peer_.disk.start_at({at, time, at.index});
       peer_.log.forget_up_to(at);
     } else {

@@ -2,6 +2,7 @@
 
 #include "actors/log_quotes.hpp"
 #include "messages/disk_space.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/snapshot_content.hpp"
 
 namespace troupe {
@@ -99,8 +100,8 @@ void snapshot_schedule::handle(const state_view_taken& taken) {
   const auto& members = peer_.state.history.at(index);
   const snapshot_head head{members.ids(),
                            taken.layout,
-                           TROUPE_MUTANT(F2)       ? 1
-                               : TROUPE_MUTANT(W2) ? level_in(taken.level)
+                           TROUPE_MUTANT(snapshot_omits_level)       ? 1
+                               : TROUPE_MUTANT(snapshot_omits_version) ? level_in(taken.level)
                                                    : taken.level,
                            members.version > 0 ? std::optional{members} : std::nullopt,
                            taken.sessions,

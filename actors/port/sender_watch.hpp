@@ -3,7 +3,7 @@
 #pragma once
 
 #include "messages/monitor_commands.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <deque>
 #include <unordered_map>
@@ -15,7 +15,7 @@ namespace troupe {
 class sender_watch {
 public:
   explicit sender_watch(const sender_id& host) : last_{host} {
-    if (!TROUPE_MUTANT(W6))
+    if (!TROUPE_MUTANT(restart_keeps_monitors))
       unsent_.push_back(encode(down_notice{down_reason::node_restarted, host}));
   }
 
@@ -45,7 +45,7 @@ public:
 
   void note_end(std::string notice, bool is_answered) {
     --under_way_;
-    if (!is_answered && !TROUPE_MUTANT(W5))
+    if (!is_answered && !TROUPE_MUTANT(exit_not_resent))
       unsent_.push_back(std::move(notice));
   }
 

@@ -1,7 +1,7 @@
 #include "actors/port/version_gate.hpp"
 
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <utility>
 
@@ -28,7 +28,7 @@ bool version_gate::is_prevented(program_version needed) const {
 }
 
 bool version_gate::admits(program_version needed, const void* sender) const {
-  return (needed <= version_in(in_force_) || TROUPE_MUTANT(W3)) && (!awaits_level_ || has_level() || is_prevented(1))
+  return (needed <= version_in(in_force_) || TROUPE_MUTANT(message_before_version)) && (!awaits_level_ || has_level() || is_prevented(1))
       && !senders_.contains(sender);
 }
 

@@ -1,6 +1,7 @@
 // What a follower does with its clients' requests. Commands go to the leader. For reads it asks only for the index
 // (thesis 6.4), and answers them itself.
 #include "actors/requests/client_requests.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/wire.hpp"
 
 namespace troupe {
@@ -73,7 +74,7 @@ void client_requests::answer_applied_reads() {
   bool waits = false;
   const auto is_ready = [&](const forwarded_batch& each) {
     waits = waits
-        || (each.index_asked_at && (each.is_refused || !each.index || (*each.index > applied_ && !TROUPE_MUTANT(Q5))));
+        || (each.index_asked_at && (each.is_refused || !each.index || (*each.index > applied_ && !TROUPE_MUTANT(reads_before_apply))));
     return each.index_asked_at && !waits;
   };
   for (auto& each : forwarded_.take_if(is_ready))

@@ -2,7 +2,7 @@
 /// When numbered operations are sent again, and what their client learns (docs/decisions/0021-node-sessions.md).
 #pragma once
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "troupe/raft_messages.hpp"
 #include "troupe/types.hpp"
 
@@ -22,7 +22,7 @@ public:
     /// One copy was refused. Every refusal but `uncertain` proves that this copy has not run.
     void note_refused(refusal why) {
       if (why != refusal::uncertain)
-        open_ = TROUPE_MUTANT(C8) ? 0 : open_ - 1;
+        open_ = TROUPE_MUTANT(retry_hides_uncertainty) ? 0 : open_ - 1;
     }
 
     [[nodiscard]] bool may_have_run() const { return open_ > 0; }

@@ -5,7 +5,7 @@
 #include "actors/logging.hpp"
 #include "actors/loop/escaped_exception.hpp"
 #include "messages/disk_space.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "persistence/replica_directory.hpp"
 
 namespace troupe::sharding {
@@ -159,7 +159,7 @@ private:
 
   [[nodiscard]] bool is_member(const data_group& group) const {
     return std::ranges::any_of(group.members, [this](const group_member& each) {
-      return each == parts_.node.self || (TROUPE_MUTANT(H7) && each.id == parts_.node.self.id);
+      return each == parts_.node.self || (TROUPE_MUTANT(replaced_disk_counts) && each.id == parts_.node.self.id);
     });
   }
 
@@ -174,7 +174,7 @@ private:
           replicas_.contains(group) ? send(replicas_.at(group).peer, stop_peer{}) : remove(group);
       for (const auto& [id, group] : map_->groups)
         if (is_member(group)
-            && (TROUPE_MUTANT(H8) ? !directory.list().replicas.contains(id) : id > directory.list().highest)) {
+            && (TROUPE_MUTANT(recreates_deleted_replica) ? !directory.list().replicas.contains(id) : id > directory.list().highest)) {
           adopt(make_replica(system(), parts_, this, id, directory.create(id, group.members)));
           logs().info("event=replica_created group={}", id.value());
         }

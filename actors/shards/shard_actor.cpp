@@ -9,7 +9,7 @@
 #include "actors/shards/group/root_machine.hpp"
 #include "actors/shards/group/shared_disk.hpp"
 #include "messages/forwards.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/node_events.hpp"
 
 #include <unordered_map>
@@ -134,7 +134,7 @@ private:
   /// Returns whether what comes from `node` comes from the disk that is a member of the replica's group.
   [[nodiscard]] bool is_member(const replica_made& replica, peer_id node) const {
     return std::ranges::any_of(replica.members, [&](const group_member& each) {
-      return each.id == node && (is_in_roster(core_.roster(), each) || TROUPE_MUTANT(H7));
+      return each.id == node && (is_in_roster(core_.roster(), each) || TROUPE_MUTANT(replaced_disk_counts));
     });
   }
 

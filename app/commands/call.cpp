@@ -6,7 +6,7 @@
 #include "app/protocol/integer.hpp"
 #include "app/protocol/numbers.hpp"
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <unordered_set>
@@ -103,12 +103,12 @@ std::optional<std::string_view> call::string(std::string_view key) const {
 
 void call::require_memory(std::uint64_t bytes, const kv::record* replaced) const {
   const auto added = bytes - std::min(bytes, replaced != nullptr ? replaced->live_bytes() : 0);
-  if (!TROUPE_MUTANT(N2) && !has_room_for(all, added))
+  if (!TROUPE_MUTANT(unbounded_command_growth) && !has_room_for(all, added))
     refuse(cannot_fit(all, added));
 }
 
 void call::require_growth(std::uint64_t bytes) const {
-  if (has_level(feature::strict_memory_budget) && !TROUPE_MUTANT(N17))
+  if (has_level(feature::strict_memory_budget) && !TROUPE_MUTANT(rename_ignores_budget))
     require_memory(bytes);
 }
 

@@ -3,7 +3,7 @@
 #include "app/protocol/reply.hpp"
 #include "app/protocol/resp3.hpp"
 #include "app/store/shard_scripts.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 namespace troupe::resp {
 
@@ -82,7 +82,7 @@ void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
   slot.what = reply_queue::awaits::logged_read;
   --queries_;
   ++entries_;
-  repeats_queries_ = queries_ > 0 && !TROUPE_MUTANT(D7);
+  repeats_queries_ = queries_ > 0 && !TROUPE_MUTANT(reads_overtake_logged_read);
 }
 
 void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_queue::shared_parts shared) {

@@ -12,7 +12,7 @@
 #include "app/store/key_changes.hpp"
 #include "app/store/shard_store.hpp"
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <bitset>
 #include <cstdint>
@@ -129,7 +129,7 @@ private:
     return store != root_store && has_feature(node_.level, feature::bounded_replies);
   }
   [[nodiscard]] bool awaits_repeatable(store_id store) const {
-    return store != root_store && repeatable_[store] && !TROUPE_MUTANT(N21);
+    return store != root_store && repeatable_[store] && !TROUPE_MUTANT(command_overtakes_repeatable);
   }
   void close_if_cut_off(std::string_view error);
   void track(const client_request& request, bool is_query, std::string& content, std::size_t from);

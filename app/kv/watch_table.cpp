@@ -1,7 +1,7 @@
 #include "app/kv/watch_table.hpp"
 
 #include "app/kv/databases.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 namespace troupe::kv {
 
@@ -27,7 +27,7 @@ void watch_table::release(key_id key, std::uint64_t index) {
   const auto old = find(name);
   if (!old || old->since > index) // A later row does not count this watcher.
     return;
-  if (old->watchers > 1 && !TROUPE_MUTANT(D9))
+  if (old->watchers > 1 && !TROUPE_MUTANT(unwatch_affects_all))
     put(name, {old->since, old->watchers - 1, old->time});
   else
     remove(name, place_of(name, old->time));
@@ -46,7 +46,7 @@ void watch_table::lapse(std::uint64_t time, std::uint64_t most) {
 
 bool watch_table::is_unchanged(key_id key, std::uint64_t index) const {
   const auto found = find(name_of(key));
-  return found && (found->since <= index || TROUPE_MUTANT(D8));
+  return found && (found->since <= index || TROUPE_MUTANT(later_watch_hides_change));
 }
 
 std::vector<std::uint64_t> watch_table::hashes_in(unsigned database) const {

@@ -1,6 +1,6 @@
 #include "app/node/memory_plan.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -30,13 +30,13 @@ struct voter_grant {
 // An even share would stop the writers of one busy group early. So the groups together get half the margin on top.
 voter_grant grant_of_store(const memory_report& of, std::int64_t usual_margin) {
   const auto margin = std::min(of.margin, usual_margin);
-  return {TROUPE_MUTANT(N4) ? of.room() + of.limit : std::min(of.room(), (of.room() + margin / 2) / of.groups),
+  return {TROUPE_MUTANT(budget_exceeds_voters) ? of.room() + of.limit : std::min(of.room(), (of.room() + margin / 2) / of.groups),
           margin / of.groups, of.limit - of.used + of.live_bytes};
 }
 
 /// Returns a group's share of what a cache has free. All groups evict for a waiting write.
 std::int64_t share_of_free(const memory_report& of) {
-  return ((TROUPE_MUTANT(N16) ? of.room() : of.limit - of.used) - of.wanted) / of.groups;
+  return ((TROUPE_MUTANT(shortage_evicts) ? of.room() : of.limit - of.used) - of.wanted) / of.groups;
 }
 
 std::int64_t share_of_reserve(const memory_report& of) {
@@ -70,7 +70,7 @@ const memory_report* find_fullest_cache(std::span<const memory_report> voters) {
     if (has_limit(each) && !each.is_backstop && (fullest == nullptr || share_of_free(each) < share_of_free(*fullest)))
       fullest = &each;
   }
-  if (fullest == nullptr || share_of_free(*fullest) < 0 || TROUPE_MUTANT(N16))
+  if (fullest == nullptr || share_of_free(*fullest) < 0 || TROUPE_MUTANT(shortage_evicts))
     return fullest;
   const auto until_eviction = share_of_free(*fullest) - share_of_reserve(*fullest);
   return guarded_room >= std::max<std::int64_t>(until_eviction, 1) ? fullest : nullptr;
@@ -79,7 +79,7 @@ const memory_report* find_fullest_cache(std::span<const memory_report> voters) {
 /// Returns whether the node's groups together can evict for one that has no key to evict.
 bool can_others_evict(const memory_report& node, kv::eviction_policy policy) {
   if (kv::is_volatile(policy))
-    return node.expiring_keys > 0 && !TROUPE_MUTANT(N20);
+    return node.expiring_keys > 0 && !TROUPE_MUTANT(volatile_ignores_other_groups);
   return share_of_free(node) + node.live_bytes / node.groups > 2 * share_of_reserve(node);
 }
 
@@ -108,7 +108,7 @@ void take_newer_sizes(memory_report& voter, std::span<const replica_size> others
     // A move changes the bytes, but no growth. A shard that has come was reserved, or has left another group.
     const auto grown = newer->growth - each.growth;
     const auto change = each.applied == 0 ? grown : std::min(grown, newer->bytes - each.bytes);
-    if (change > 0 ? !may_grow : TROUPE_MUTANT(N19))
+    if (change > 0 ? !may_grow : TROUPE_MUTANT(counts_lagging_replica))
       continue;
     added += change;
     if (each.group == voter.wanting_group) // The waiting write may have run, and must not count twice.

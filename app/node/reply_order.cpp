@@ -1,6 +1,6 @@
 #include "app/node/reply_order.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -26,7 +26,7 @@ std::size_t weight_of(const reply_order::outcome& held) {
 
 /// Returns whether an outcome is the answer to an entry that the replica has not executed.
 bool lacks_place(const reply_order::operation& one, bool is_refused) {
-  return !one.is_placed && !one.is_query && !is_refused && !TROUPE_MUTANT(D11);
+  return !one.is_placed && !one.is_query && !is_refused && !TROUPE_MUTANT(reply_overtakes_invalidation);
 }
 
 } // namespace
@@ -120,7 +120,7 @@ void reply_order::add(std::string text, change_cause cause) {
   has_early_ = has_early_ || next.may_go_early;
   if (cause == change_cause::served)
     served_.push_back(std::move(next));
-  else if (placed_ != nullptr && !TROUPE_MUTANT(D12))
+  else if (placed_ != nullptr && !TROUPE_MUTANT(invalidation_overtakes_reply))
     placed_->behind.push_back(std::move(next));
   else
     queue_.push_back({open_, std::move(next)});

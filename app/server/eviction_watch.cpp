@@ -5,7 +5,7 @@
 #include "app/protocol/integer.hpp"
 #include "app/store/memory_entry.hpp"
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -213,7 +213,7 @@ void eviction_watch::choose(group_record& group) {
     chosen[each.store].push_back(each.key);
   }
   for (const auto& [store, victims] : chosen)
-    for (std::span<const commands::eviction_candidate> left{victims}; !left.empty() && !TROUPE_MUTANT(N14);) {
+    for (std::span<const commands::eviction_candidate> left{victims}; !left.empty() && !TROUPE_MUTANT(evictions_not_logged);) {
       const auto count = std::min(left.size(), commands::most_victims_of_entry);
       submit(group, store, operation::command, commands::evict_entry(wanted, left.first(count)));
       left = left.subspan(count);

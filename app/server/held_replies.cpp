@@ -6,7 +6,7 @@
 #include "app/store/key_changes.hpp"
 #include "app/store/transaction.hpp"
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 namespace troupe::resp {
 
@@ -88,7 +88,7 @@ std::optional<held_replies::reply> held_replies::receive(const operation_outcome
   if (--one.open_entries > 0)
     return std::nullopt;
   auto kept = std::move(one.kept);
-  if (!one.error.empty() && one.has_failed && !TROUPE_MUTANT(H15))
+  if (!one.error.empty() && one.has_failed && !TROUPE_MUTANT(ignores_refused_publish))
     kept.answer = with_reply(kept.answer, error_reply(one.error));
   held_.erase(ended.tag.sequence);
   return kept;

@@ -6,7 +6,7 @@
 #include "app/node/memory_plan.hpp"
 #include "app/store/memory_entry.hpp"
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -193,7 +193,7 @@ memory_report memory_watch::make_report() const {
                     .policy_flag = std::string{kv::name_of(settings.flags().policy)},
                     .policy = std::string{kv::name_of(settings.now().policy)},
                     .is_policy_set = settings.is_policy_set()};
-  own.used = TROUPE_MUTANT(N15) ? std::max(own.live_bytes, own.resident) : own.live_bytes;
+  own.used = TROUPE_MUTANT(other_memory_as_data) ? std::max(own.live_bytes, own.resident) : own.live_bytes;
   const bool is_cache = settings.now().policy != kv::eviction_policy::noeviction;
   if (limit_ != 0 && own.limit < node_.least_memory_limit) { // Such a limit is a slip, or meant to stop all writes.
     own.needed = node_.least_memory_limit;
@@ -478,7 +478,7 @@ void memory_watch::renew(const known_group& group) {
   const bool may_forget_voter = lacks_reports && account.is_set && planned.limit != account.limits.limit
       && planned.most_growth > account.limits.most_growth;
   if (may_forget_voter || !needs_renewal(account, planned)
-      || (TROUPE_MUTANT(N5) && account.is_set && account.room() <= 0))
+      || (TROUPE_MUTANT(budget_not_renewed) && account.is_set && account.room() <= 0))
     return;
   upkeep_.submit_limits(group.store, commands::memory_entry(group.id, planned, is_proposal));
   sent_[group.id] = {planned, is_proposal ? node_.now - patience_with_limits : node_.now};

@@ -1,7 +1,7 @@
 #include "app/server/report_watch.hpp"
 
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/numbers.hpp"
 
 namespace troupe::resp {
@@ -118,7 +118,7 @@ void report_watch::receive(const commands::report_record& record) {
 }
 
 void report_watch::lose_keys() {
-  if (TROUPE_MUTANT(H18))
+  if (TROUPE_MUTANT(ignores_report_gap))
     return;
   if (next_.changes.empty() || next_.changes.back().what != kv::key_event::all_changed)
     next_.changes.push_back({kv::key_event::all_changed});

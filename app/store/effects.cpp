@@ -7,7 +7,7 @@
 #include "app/store/transaction.hpp"
 #include "messages/features.hpp"
 #include "messages/memory_account.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -286,9 +286,9 @@ void effect_log::execute(const command& row, const call_header& header, command_
   auto with_limits = header;
   if (all_.context().limits != kv::encoding_limits{})
     with_limits.limits = all_.context().limits;
-  if (TROUPE_MUTANT(V9) ? row.is_write() : !row.is_pure_read()) {
+  if (TROUPE_MUTANT(effects_omit_pfcount) ? row.is_write() : !row.is_pure_read()) {
     auto recorded = with_limits;
-    if (TROUPE_MUTANT(V8) && header.seed)
+    if (TROUPE_MUTANT(effects_get_other_seed) && header.seed)
       ++*recorded.seed;
     call_.clear();
     append_call(call_, recorded, arguments);
@@ -384,7 +384,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   auto& most_live_bytes = fork.all.context().most_live_bytes;
   const auto* account = fork.all.context().account;
   const scoped_value half_the_room{most_live_bytes,
-                                   TROUPE_MUTANT(N6)        ? kv::apply_context::no_bound
+                                   TROUPE_MUTANT(unbounded_script_growth)        ? kv::apply_context::no_bound
                                        : account != nullptr ? most_live_bytes - account->entry_room() / 2
                                                             : most_live_bytes};
   // The store also keeps what the script changes or deletes. Without a guard, the room bounds those copies.
@@ -403,7 +403,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
       throw script_aborted{std::string{script_lacks_room}};
     // A refusal is no result, so the session must not store it.
     if (starts_with_code(entry, kv::opcode::once) && !runner.refusal.empty() && !request.has_written
-        && fork.all.shared().changes - fork.all.shared().expired_keys == changes_before && !TROUPE_MUTANT(N18))
+        && fork.all.shared().changes - fork.all.shared().expired_keys == changes_before && !TROUPE_MUTANT(once_stores_refusal))
       throw script_aborted{(answer.starts_with('*') ? "EXECABORT Transaction discarded because of: " : "")
                            + runner.refusal};
     if (!request.memory.take(copies_of_effects * request.effects.steps().size()))
@@ -412,7 +412,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
     const bool keeps_entry = is_wrapper(entry) || request.effects.steps().empty();
     const auto held_up = is_long_level ? time_held_up(request, true) : 0;
     evaluation result{effects_entry(guard, keeps_entry ? entry : "", request.effects, held_up), false, is_long_level};
-    if (TROUPE_MUTANT(V12) && starts_with_code(entry, kv::opcode::exec))
+    if (TROUPE_MUTANT(effects_omit_watched_keys) && starts_with_code(entry, kv::opcode::exec))
       result.content = effects_entry(guard, without_watched_keys(entry), request.effects, held_up);
     if (result.content.size() > request.most_bytes)
       throw script_aborted{request.too_large(), true};

@@ -3,7 +3,7 @@
 #include "app/kv/command.hpp"
 #include "app/protocol/reply.hpp"
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -38,11 +38,11 @@ eviction_policy policy_in_force(const kv::databases& all, std::uint64_t number) 
 std::uint64_t evictable_keys(const kv::keyspace& in, eviction_policy policy) {
   if (policy == eviction_policy::noeviction)
     return 0;
-  return kv::is_volatile(policy) && !TROUPE_MUTANT(N11) ? in.expiring() : in.size();
+  return kv::is_volatile(policy) && !TROUPE_MUTANT(volatile_evicts_any_key) ? in.expiring() : in.size();
 }
 
 bool is_evictable_key(const kv::record& key, eviction_policy policy) {
-  return !kv::is_volatile(policy) || key.deadline() != 0 || TROUPE_MUTANT(N11);
+  return !kv::is_volatile(policy) || key.deadline() != 0 || TROUPE_MUTANT(volatile_evicts_any_key);
 }
 
 // `chance` breaks ties.
@@ -187,7 +187,7 @@ void eviction_sampler::sample(const kv::databases& all, unsigned database, evict
   const auto add = [&](std::uint64_t hash, const kv::record& each) { found.push_back({&each, hash, 0, database}); };
   found.reserve(found.size() + count);
   const bool is_by_deadline = policy == eviction_policy::volatile_ttl;
-  if (kv::is_volatile(policy) && !TROUPE_MUTANT(N11) && (is_by_deadline || space.expiring() < space.size() / 4)) {
+  if (kv::is_volatile(policy) && !TROUPE_MUTANT(volatile_evicts_any_key) && (is_by_deadline || space.expiring() < space.size() / 4)) {
     // Neighbours in this order were mostly written together, so a fair sample takes strides.
     const auto stride = is_by_deadline ? 1 : space.expiring() / count;
     const auto first = is_by_deadline ? 0 : seed % space.expiring();
@@ -243,7 +243,7 @@ bool apply_evict_entry(kv::databases& all, const memory_limits& limits, std::int
 
 bool can_make_room(const kv::databases& all, const memory_account& account, bool is_shard) {
   const auto policy = policy_in_force(all, account.limits.policy);
-  if (policy == eviction_policy::noeviction || TROUPE_MUTANT(N12))
+  if (policy == eviction_policy::noeviction || TROUPE_MUTANT(write_outruns_eviction))
     return false;
   for (unsigned database = 0; database < kv::databases::count; ++database)
     if (evictable_keys(all.at(database), policy) > 0)
@@ -265,14 +265,14 @@ void evict_for_entry(kv::databases& all, const memory_limits& limits, std::uint6
       keys += evictable_keys(all.at(database), policy);
     if (keys == 0)
       return;
-    const auto chance = kv::entry_hash(seed, draw, TROUPE_MUTANT(N13) ? shared.evicted_keys : 0);
+    const auto chance = kv::entry_hash(seed, draw, TROUPE_MUTANT(replicas_evict_differently) ? shared.evicted_keys : 0);
     auto place = chance % keys;
     unsigned database = 0;
     while (place >= evictable_keys(all.at(database), policy))
       place -= evictable_keys(all.at(database++), policy);
     auto& space = all.at(database);
     auto from = chance;
-    if (kv::is_volatile(policy) && !TROUPE_MUTANT(N11))
+    if (kv::is_volatile(policy) && !TROUPE_MUTANT(volatile_evicts_any_key))
       from =
           kv::key_hash(space.expiring_key(policy == eviction_policy::volatile_ttl ? spared % space.expiring() : place));
     const auto [victim, hash] = record_from_hash(space, from);

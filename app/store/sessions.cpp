@@ -11,7 +11,7 @@
 #include "app/store/waiting_calls.hpp"
 #include "messages/features.hpp"
 #include "messages/memory_account.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -251,7 +251,7 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
   all.context().is_refused = false;
   wrapped->execute(all, out);
   const auto messages = recorder.finish();
-  if (all.context().is_refused && has_feature(all.context().level, feature::strict_memory_budget) && !TROUPE_MUTANT(N18))
+  if (all.context().is_refused && has_feature(all.context().level, feature::strict_memory_budget) && !TROUPE_MUTANT(once_stores_refusal))
     return true;
   if (const auto bytes = out.size() - before; wrapped->is_pure_read() && bytes > small_reply_bytes
       && bytes <= most_reply_bytes && static_cast<std::int64_t>(bytes) > room) {
@@ -268,7 +268,7 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
 }
 
 std::string sessions::why_not_begun(std::int64_t end, std::int64_t now) const {
-  if (end <= removed_until_ && !TROUPE_MUTANT(C4))
+  if (end <= removed_until_ && !TROUPE_MUTANT(ended_session_returns))
     return "SESSIONEXPIRED the cluster's time was set back, and new sessions must end after "
         + std::to_string(removed_until_).append(" ms").append(only_this_try);
   if (end > now + longest_life)

@@ -4,7 +4,7 @@
 #include "app/store/execute.hpp"
 #include "app/store/prefetch.hpp"
 #include "messages/machine_visit.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 namespace troupe::kv {
 
@@ -89,7 +89,7 @@ public:
     }
     const auto applied = store_->apply({&next, 1}, answers);
     if (!messages_.empty()) [[unlikely]] {
-      auto whole = TROUPE_MUTANT(H13) ? messages_ : std::exchange(messages_, {});
+      auto whole = TROUPE_MUTANT(shard_repeats_messages) ? messages_ : std::exchange(messages_, {});
       answers.append_whole(0, whole);
       answers = {};
       answers.add(whole);
@@ -136,7 +136,7 @@ private:
       const auto* changed = std::get_if<commands::account_changed>(&each);
       const bool is_for_all = std::holds_alternative<commands::strings_dropped>(each)
           || (changed != nullptr && changed->account.limits.reserve == 0); // Each voter measures its memory.
-      const bool is_news = (std::holds_alternative<commands::waiters_changed>(each) && !TROUPE_MUTANT(H14))
+      const bool is_news = (std::holds_alternative<commands::waiters_changed>(each) && !TROUPE_MUTANT(served_clients_not_reported))
           || std::holds_alternative<commands::entry_due>(each) || changed != nullptr;
       if (is_for_all || (is_news && !is_replaying_))
         own.push_back(each);

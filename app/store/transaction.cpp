@@ -7,7 +7,7 @@
 #include "app/protocol/reply_writer.hpp"
 #include "app/store/execute.hpp"
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -69,7 +69,7 @@ std::size_t room_beside(std::size_t reply_bytes) {
 
 /// Returns whether the entry has room for all commands. The leader has decided that for a transaction with scripts.
 bool transaction_fits(kv::databases& all, std::span<const std::string_view> commands) {
-  if (all.context().account == nullptr || all.context().scripts != nullptr || TROUPE_MUTANT(N3))
+  if (all.context().account == nullptr || all.context().scripts != nullptr || TROUPE_MUTANT(unbounded_transaction_growth))
     return true;
   std::vector<read_call> calls;
   for (const auto each : commands)
@@ -204,7 +204,7 @@ bool execute_transaction(kv::databases& all, std::string_view content, std::stri
     if (auto* log = all.context().keys)
       log->set_position(static_cast<std::size_t>(each - commands));
     all.context().is_refused = false;
-    execute(all, call->header, call->arguments, !TROUPE_MUTANT(D2) || each == commands, out,
+    execute(all, call->header, call->arguments, !TROUPE_MUTANT(partial_transaction) || each == commands, out,
             room_beside(at - begin - (is_apart ? 0 : reads.bytes())));
     if (is_apart)
       reads.add(at, out.size() - at);

@@ -6,7 +6,7 @@
 #include "app/protocol/reply.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/room_request.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <initializer_list>
@@ -161,7 +161,7 @@ std::uint64_t uploads::state_hash() const {
 uploads uploads::fork() const {
   auto made = *this;
   for (auto& [owner, one] : made.all_)
-    if (!TROUPE_MUTANT(V10))
+    if (!TROUPE_MUTANT(fork_shares_upload))
       one.arrived = one.arrived.copied(kv::generation{}, one.arrived.key());
   return made;
 }

@@ -5,7 +5,7 @@
 #include "app/kv/sequence.hpp"
 #include "app/store/awaited.hpp"
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 
@@ -137,7 +137,7 @@ void waiting_clients::append_answer(kv::databases& all, clients::iterator known,
     leave_queue(all, one);
     answer(key, one, std::move(reply));
   } else if (one.now == phase::held) {
-    if (TROUPE_MUTANT(D5))
+    if (TROUPE_MUTANT(pop_duplicates_element))
       put_back(all, key, one);
     held_.erase({one.due, key});
     answer(key, one, std::move(one.reply));
@@ -203,7 +203,7 @@ void waiting_clients::leave_queue(kv::databases& all, client& one) {
 
 void waiting_clients::put_back(kv::databases& all, const client_key& who, client& one) {
   held_.erase({one.due, who});
-  if (one.undo.empty() || TROUPE_MUTANT(D6))
+  if (one.undo.empty() || TROUPE_MUTANT(loses_held_elements))
     return;
   std::string unused; // If the key has changed its type, the elements count as overwritten.
   const auto is_full = std::exchange(all.shared().is_full, false); // The elements were stored before.

@@ -4,7 +4,7 @@
 #include "actors/logging.hpp"
 #include "app/cli/sim/clients_of.hpp"
 #include "app/workloads/served/served_workload.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "stage/scenario/scenario.hpp"
 #include "stage/shards/healing_story.hpp"
 #include "stage/shards/lab_workload.hpp"
@@ -333,11 +333,12 @@ options read(int argc, char** argv) {
       chosen.forgets = true;
     } else if (word == "--list") {
       for (const auto& row : all_mutants())
-        std::printf("%-8s %s (%s)\n", row.name.data(), row.does.data(), row.of.data());
+        std::printf("%-8s %-30s %s (%s)\n", row.name.data(), alias_of(row).data(), row.does.data(), row.of.data());
       std::exit(0);
     } else {
       const auto all = all_mutants();
-      const auto row = std::find_if(all.begin(), all.end(), [&](const mutant_row& each) { return each.name == word; });
+      const auto row =
+          std::find_if(all.begin(), all.end(), [&](const mutant_row& each) { return names_mutant(word, each); });
       if (row == all.end())
         refuse("there is no mutant called " + std::string{word} + " (--list names them)");
       chosen.mutants.push_back(*row);

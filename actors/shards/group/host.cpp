@@ -2,7 +2,7 @@
 
 #include "messages/allocation_meter.hpp"
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <array>
@@ -66,7 +66,7 @@ hosted_shard* host::serving(const operation_header& header) {
     return nullptr;
   auto& shard = shards_[header.shard];
   const auto epoch = shard.served_epoch();
-  return epoch != 0 && (epoch == header.epoch || TROUPE_MUTANT(H10)) ? &shard : nullptr;
+  return epoch != 0 && (epoch == header.epoch || TROUPE_MUTANT(serves_old_epoch)) ? &shard : nullptr;
 }
 
 void host::prefetch(const auto& operations, const auto& bytes_of, bool are_entries) const {
@@ -133,7 +133,7 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
   const bool is_bounded = has_feature(header.level, feature::bounded_replies);
   bool is_repeatable = false;
   auto* shard = serving(header);
-  if (TROUPE_MUTANT(H1) && shard == nullptr && shards_.at(header.shard).is_owned())
+  if (TROUPE_MUTANT(runs_after_freeze) && shard == nullptr && shards_.at(header.shard).is_owned())
     shard = &shards_[header.shard];
   if (header.kind == operation_kind::receipt && shard != nullptr) {
     shard->raise_level(header.level);
@@ -163,7 +163,7 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
   }
   answers.add(reply);
   if (is_repeatable) [[unlikely]]
-    std::string{static_cast<char>(TROUPE_MUTANT(N22) ? verdict::executed : verdict::repeat)}.swap(reply);
+    std::string{static_cast<char>(TROUPE_MUTANT(returns_dropped_reply) ? verdict::executed : verdict::repeat)}.swap(reply);
   else if (reply.size() > reply_table::small_bytes)
     replies_.bound_newest(by, is_bounded ? most_reply_bytes_ : std::numeric_limits<std::size_t>::max());
 }
@@ -179,7 +179,7 @@ void host::expire_replies() {
   const auto asked = read_step(content);
   if (asked && header.kind == operation_kind::add_part && asked->kind == part_kind::view_end)
     take_first_limits(asked->bytes, account_);
-  if (is_fork_ && header.kind == operation_kind::activate && !TROUPE_MUTANT(H16))
+  if (is_fork_ && header.kind == operation_kind::activate && !TROUPE_MUTANT(fork_misses_activation))
     skipped_.insert(header.shard);
   if (!asked || header.shard >= shards_.size() || (is_fork_ && header.kind >= operation_kind::add_part))
     return;
@@ -187,7 +187,7 @@ void host::expire_replies() {
   shard.step(header.kind, *asked, by.node == parts_.self && by.start == parts_.start);
   put_report(reply, shard.report());
   has_stepped_ = true;
-  has_activated_ = has_activated_ || (header.kind == operation_kind::activate && !TROUPE_MUTANT(H16));
+  has_activated_ = has_activated_ || (header.kind == operation_kind::activate && !TROUPE_MUTANT(fork_misses_activation));
 }
 
 void host::notify() {
@@ -210,7 +210,7 @@ void host::query(std::string_view content, answer_list& answers) {
   const auto header = take_header(in);
   if (header.kind == operation_kind::client) {
     auto* shard = serving(header);
-    if (shard == nullptr && !TROUPE_MUTANT(H2))
+    if (shard == nullptr && !TROUPE_MUTANT(reads_departed_shard))
       return add_verdict(answers, verdict::wrong_epoch);
     answers.bytes += static_cast<char>(verdict::executed);
     if (shard == nullptr)
@@ -286,7 +286,7 @@ void host::note_level(const hosted_shard& shard, const command& entry) {
 void host::set_time_back(const command& at, std::int64_t offset) {
   bool is_done = true;
   for (auto& shard : shards_)
-    if (shard.served_epoch() != 0 && !TROUPE_MUTANT(H17))
+    if (shard.served_epoch() != 0 && !TROUPE_MUTANT(shards_not_set_back))
       is_done = shard.set_time_back(at.leader_time - offset) && is_done;
   if (is_done)
     offset_ = offset;

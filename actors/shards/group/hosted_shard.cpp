@@ -3,7 +3,7 @@
 #include "actors/shards/map/planner.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <optional>
 #include <stdexcept>
@@ -52,7 +52,7 @@ std::uint64_t hosted_shard::hash() const {
 
 command hosted_shard::next_command(std::int64_t time, std::string_view content) {
   time += time_offset();
-  time_ = TROUPE_MUTANT(H9) ? time : std::max(time_, time);
+  time_ = TROUPE_MUTANT(move_lowers_time) ? time : std::max(time_, time);
   return at_level({log_index{++count_}, {}, time_, 0, content}, level_);
 }
 
@@ -133,7 +133,7 @@ void hosted_shard::step_at_source(operation_kind kind, const move_step& asked, b
   const bool is_new = asked.move > move_ && served_epoch() != 0;
   const bool is_frozen = asked.move == move_ && phase_ == move_phase::frozen;
   const bool is_exported = asked.move == move_ && phase_ == move_phase::exported;
-  const bool is_revived = TROUPE_MUTANT(H5) && asked.move == move_ && phase_ == move_phase::cancelled;
+  const bool is_revived = TROUPE_MUTANT(moves_after_cancel) && asked.move == move_ && phase_ == move_phase::cancelled;
   if (kind == operation_kind::begin_export && (is_new || is_revived)) {
     move_ = asked.move;
     phase_ = move_phase::exported;

@@ -2,7 +2,7 @@
 
 #include "actors/shards/map/placement_rules.hpp"
 #include "messages/features.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -138,7 +138,7 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
   for (const auto& each : members)
     if (has_been(each.id, false, {}))
       silent.insert(each.id);
-  const bool is_one_zone = TROUPE_MUTANT(H26)
+  const bool is_one_zone = TROUPE_MUTANT(rereplicates_in_wide_outage)
       || std::ranges::all_of(silent, [&](peer_id id) { return share_zone(facts.zones, id, *silent.begin()); });
   const auto returning = std::ranges::find_if(
       members, [this](const group_member& each) { return has_been(each.id, true, {}) && !is_back(each.id); });
@@ -159,7 +159,7 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
         || (!facts.has(each) && has_been(each.id, true, {})))
       leaving.insert(each);
   }
-  if (leaving.empty() || (TROUPE_MUTANT(H28) && !absent.empty()))
+  if (leaving.empty() || (TROUPE_MUTANT(no_rereplication) && !absent.empty()))
     return out;
   auto [plan, unplaced] = plan_successors(map, facts, leaving);
   if (unplaced > 0) {
@@ -207,7 +207,7 @@ shard_plan placer::make_room(const shard_map& map, const cluster_facts& facts, c
 placer::output placer::take_back(const shard_map& map, const cluster_facts& facts) const {
   std::set<peer_id> returned;
   for (const auto id : map.notes.absent)
-    if (is_back(id) && !TROUPE_MUTANT(H27))
+    if (is_back(id) && !TROUPE_MUTANT(returned_node_stays_empty))
       returned.insert(id);
   if (returned.empty())
     return {};

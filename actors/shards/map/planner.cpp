@@ -1,7 +1,7 @@
 #include "actors/shards/map/planner.hpp"
 
 #include "actors/shards/map/plan_draft.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -319,7 +319,7 @@ private:
                                                            const member_list& chosen) {
     const auto limit = std::max(zone_limit_, most_in_one_zone(facts_.zones, draft_.groups()[group]));
     const auto in_zone_of = [&](const group_member& each) {
-      return TROUPE_MUTANT(H25) ? 0 : members_in_zone_of(facts_.zones, chosen, each.id);
+      return TROUPE_MUTANT(rereplication_ignores_zones) ? 0 : members_in_zone_of(facts_.zones, chosen, each.id);
     };
     member_list suitable;
     std::ranges::copy_if(disks_, std::back_inserter(suitable), [&](const group_member& each) {
@@ -418,7 +418,7 @@ planned plan_rebalance(const shard_map& map, const cluster_facts& facts, std::ui
       draft.assign(shard, targets[shard * targets.size() / map.owners.size()]);
   const std::set<std::size_t> kept{targets.begin(), targets.end()};
   const std::set<shard_id> none;
-  shard_balancer balancer{draft, targets, TROUPE_MUTANT(H29) ? none : map.notes.pinned};
+  shard_balancer balancer{draft, targets, TROUPE_MUTANT(rebalance_ignores_pins) ? none : map.notes.pinned};
   std::size_t unplaced = 0;
   for (std::size_t group = 0; group < present; ++group) {
     if (kept.contains(group))

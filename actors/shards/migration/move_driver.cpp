@@ -1,7 +1,7 @@
 #include "actors/shards/migration/move_driver.hpp"
 
 #include "actors/shards/map/controller.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 
@@ -46,7 +46,7 @@ const holdings::departure* move_driver::release_of(shard_id shard, const shard_m
   if (source == replicas_.end() || !source->second.held.departures.contains(shard))
     return nullptr;
   const auto& last = source->second.held.departures.at(shard);
-  return last.move == move.number && (last.is_released || TROUPE_MUTANT(H21)) ? &last : nullptr;
+  return last.move == move.number && (last.is_released || TROUPE_MUTANT(follower_activates_frozen)) ? &last : nullptr;
 }
 
 // A released shard needs its source no more. So it serves again even if that has lost its leader or its majority.

@@ -3,7 +3,7 @@
 #include "actors/log_quotes.hpp"
 #include "actors/shards/map/controller.hpp"
 #include "actors/shards/map/shard_view.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -166,7 +166,7 @@ void mover::receive_from_target(const move_report& report) {
   if (stage_ == stage::activating) {
     if (!is_this_move || report.phase != move_phase::activated)
       return handle(refused{});
-    if (TROUPE_MUTANT(H6) && frozen_at_ && !has_moved_) {
+    if (TROUPE_MUTANT(activates_before_release) && frozen_at_ && !has_moved_) {
       has_moved_ = true;
       return enter(stage::releasing);
     }
@@ -177,7 +177,7 @@ void mover::receive_from_target(const move_report& report) {
     close(true);
   } else if (stage_ == stage::sealing) {
     if (is_this_move && report.phase == move_phase::sealed)
-      enter(TROUPE_MUTANT(H6) ? stage::activating : stage::releasing);
+      enter(TROUPE_MUTANT(activates_before_release) ? stage::activating : stage::releasing);
     else
       cancel("the target's copy differs from the shard; its state machine may not be deterministic");
   } else if (!is_this_move || report.parts != part_ + (stage_ == stage::adding ? 1 : 0)) {
@@ -198,7 +198,7 @@ void mover::go_on_copying() {
   auto& progress = progress_.value();
   progress.note_part(last_part_, last_part_bytes_, backlog_bytes_, room_, now_);
   const bool has_caught_up =
-      (last_part_ == part_kind::commands || TROUPE_MUTANT(H22)) && backlog_bytes_ < limits_.short_backlog_bytes;
+      (last_part_ == part_kind::commands || TROUPE_MUTANT(freezes_before_copy)) && backlog_bytes_ < limits_.short_backlog_bytes;
   if (is_drained_) {
     enter(stage::sealing);
   } else if (!frozen_at_ && (has_caught_up || progress.is_stuck(now_))) {

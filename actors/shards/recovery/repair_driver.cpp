@@ -1,6 +1,6 @@
 #include "actors/shards/recovery/repair_driver.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 
@@ -16,7 +16,7 @@ peer_id unfenced_member(const group_repair& repair, const membership& roster) {
 
 /// A replica that has not been described yet has no id.
 bool has_applied_whole_log(const peer_state* state) {
-  return state != nullptr && state->id != nobody && (state->applied >= state->last || TROUPE_MUTANT(H32));
+  return state != nullptr && state->id != nobody && (state->applied >= state->last || TROUPE_MUTANT(recovery_omits_log_tail));
 }
 
 } // namespace

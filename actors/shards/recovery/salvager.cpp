@@ -2,7 +2,7 @@
 
 #include "actors/log_quotes.hpp"
 #include "actors/shards/map/controller.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
 
 namespace troupe::sharding {
@@ -112,11 +112,11 @@ void salvager::receive_from_target(const move_report& report) {
 }
 
 void salvager::receive_probe(const move_report& report) {
-  if (report.phase == move_phase::sealed && !TROUPE_MUTANT(H33))
+  if (report.phase == move_phase::sealed && !TROUPE_MUTANT(recovery_ignores_sealed_copy))
     sealed_ = report;
   else if (report.move == move_.number)
     return fail("an earlier attempt has begun it");
-  if (is_survivor_ && !TROUPE_MUTANT(H34))
+  if (is_survivor_ && !TROUPE_MUTANT(recovery_ignores_survivor))
     enter(stage::reading, operation_kind::read_remains);
   else
     finish();
@@ -139,7 +139,7 @@ void salvager::finish() {
   if (!sealed_ && !is_noted_empty_)
     return close(salvage_end::not_found);
   enter(stage::activating, operation_kind::activate,
-        {.epoch = first_epoch_of(TROUPE_MUTANT(H30) ? 0 : move_.number), .count = sealed_ ? sealed_->count : 0});
+        {.epoch = first_epoch_of(TROUPE_MUTANT(recovery_resets_epoch) ? 0 : move_.number), .count = sealed_ ? sealed_->count : 0});
 }
 
 // The move opens again at once, and may fail for the same reason. So the close waits.

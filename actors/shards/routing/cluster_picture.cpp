@@ -1,6 +1,6 @@
 #include "actors/shards/routing/cluster_picture.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -90,7 +90,7 @@ void cluster_picture::reconnect(peer_id node) {
 
 void cluster_picture::follow(const shard_map& map) {
   for (const auto& [id, group] : map.groups)
-    if (group.repair && !TROUPE_MUTANT(H31))
+    if (group.repair && !TROUPE_MUTANT(recovery_without_fencing))
       given_up_.insert(id);
   std::erase_if(leaders_, [&](const auto& each) {
     const bool has_ended =

@@ -1,6 +1,6 @@
 #include "actors/shards/routing/relay_routes.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 
@@ -62,7 +62,7 @@ peer_id relay_routes::find_relay(peer_id node, const link& to) const {
 
 void relay_routes::choose_relays() {
   for (auto& [node, to] : links_) {
-    const bool is_cut = !is_direct(node) && !TROUPE_MUTANT(H20);
+    const bool is_cut = !is_direct(node) && !TROUPE_MUTANT(no_relay);
     const auto for_frames = is_cut ? find_relay(node, to) : nobody;
     const auto for_operations = is_cut && is_direct(to.relayed_by) ? to.relayed_by : nobody;
     if (std::exchange(to.for_frames, for_frames) != for_frames && for_frames != nobody)

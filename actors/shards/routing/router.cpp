@@ -1,6 +1,6 @@
 #include "actors/shards/routing/router.hpp"
 
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
 
 #include <algorithm>
@@ -87,7 +87,7 @@ void router::hold(std::vector<routed_operation>& line, routed_operation next) {
 
 void router::resume(shard_id shard) {
   auto& by = routes_[shard];
-  if (by.epoch == by.sent_epoch || (by.under_way > 0 && !TROUPE_MUTANT(H4)))
+  if (by.epoch == by.sent_epoch || (by.under_way > 0 && !TROUPE_MUTANT(changes_epoch_early)))
     return;
   by.sent_epoch = by.epoch;
   by.sent_to = &channel_of(by.group);
@@ -204,7 +204,7 @@ void router::answered(routed_operation&& done, verdict what, std::string_view an
   if (what == verdict::executed) {
     end(done, std::nullopt, answer, shared);
   } else if (by.sent_to != nullptr
-             && (what == verdict::repeat || (TROUPE_MUTANT(H4) && done.header.epoch < by.sent_epoch))) {
+             && (what == verdict::repeat || (TROUPE_MUTANT(changes_epoch_early) && done.header.epoch < by.sent_epoch))) {
     send(by, std::move(done));
   } else {
     by.sent_to = nullptr;
@@ -219,7 +219,7 @@ void router::refused(routed_operation&& done, refusal why) {
   const auto shard = done.header.shard;
   auto& by = routes_[shard];
   --by.under_way;
-  if (TROUPE_MUTANT(H3) && why == refusal::uncertain && by.epoch > by.sent_epoch) {
+  if (TROUPE_MUTANT(retries_at_next_group) && why == refusal::uncertain && by.epoch > by.sent_epoch) {
     done.deadline += 4 * options_.lanes.patience;
     hold(by.refused, std::move(done));
   } else {

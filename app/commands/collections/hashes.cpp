@@ -7,7 +7,7 @@
 #include "app/commands/table.hpp"
 #include "app/kv/values.hpp"
 #include "app/protocol/integer.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 
 #include <algorithm>
 #include <string>
@@ -26,7 +26,7 @@ std::optional<std::string_view> field(const call& c, std::string_view name) {
 std::uint64_t live_field_count(const call& c, const hash_value* hash) {
   if (hash == nullptr)
     return 0;
-  const bool has_due = !TROUPE_MUTANT(D13) && c.db.is_due(hash->first_deadline());
+  const bool has_due = !TROUPE_MUTANT(reads_expired_fields) && c.db.is_due(hash->first_deadline());
   return hash->size() - (has_due ? hash->count_due(c.all.clock().now) : 0);
 }
 
@@ -245,7 +245,7 @@ std::int64_t put_fields(const call& c, kv::opened<hash_value>& hash, command_wor
   std::int64_t added = 0;
   for (std::size_t i = 0; i < pairs.size(); i += 2) {
     added += hash->fields.put(hash.now(), pairs[i], pairs[i + 1], c.small_hash_bytes) ? 1 : 0;
-    if (deadline && !(TROUPE_MUTANT(D14) && deadline == 0))
+    if (deadline && !(TROUPE_MUTANT(hset_keeps_deadline) && deadline == 0))
       hash->set_deadline(hash.now(), pairs[i], *deadline);
   }
   return added;
