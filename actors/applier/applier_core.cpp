@@ -15,7 +15,7 @@
 
 namespace troupe {
 
-/// Stands in for a service, and gathers what that is to be sent. Its answers are empty.
+/// The state machine of a peer that has a service. It collects the messages for that service, and answers nothing.
 class applier_core::service_machine final : public state_machine {
 public:
   explicit service_machine(peer_id of) : self{of} {}
@@ -87,7 +87,7 @@ void applier_core::answer(answered_portion<awaiting> portion, bool is_of_replica
     std::ranges::move(in_pieces(who, portion.answers), std::back_inserter(out_.replies));
 }
 
-// A service gets more only when it is through, so its mailbox never holds more than the peer hands on at a time.
+// A service gets more entries only when it has handled the last ones. That bounds its mailbox.
 void applier_core::advance(entries& batch) {
   was_applying_ = true;
   if (!keeps_tip_)
@@ -105,7 +105,7 @@ void applier_core::advance(entries& batch) {
   }
 }
 
-// The checkpoint has all that these entries did, also to sessions, effects and timers.
+// The checkpoint already includes these entries, with their changes to sessions, effects and timers.
 void applier_core::skip_resumed(entries& batch) {
   const auto& at = on_disk_->start().at;
   if (batch.last() >= at.index && batch.batch_of(at.index).term() != at.term)
@@ -290,7 +290,7 @@ std::shared_ptr<const agenda_report> applier_core::report_agenda() const {
       agenda_->next_due(), agenda_->effect_bytes(), {all.begin(), end}, agenda_->monitors().shortest_silences()});
 }
 
-// Every node hashes its state at this entry. The entry also says what the leader had at an earlier one.
+// Every node hashes its state at this entry. The entry also carries the leader's hash at an earlier one.
 void applier_core::compare_hashes(const entry_view& place) {
   constexpr std::size_t remembered = 16;
   if (!checks_hashes_)
@@ -372,7 +372,7 @@ void applier_core::advance(queries& batch) {
     work_.pop_front();
 }
 
-// Visits come regularly. So they also measure the state, which would cost too much behind each entry.
+// Visits come regularly. So they also measure the state, which would cost too much after each entry.
 void applier_core::advance(visit_machines& request) {
   constexpr std::uint64_t least_change_bytes = std::uint64_t{1} << 20;
   request.visitor->applied_index = applied_.value();
@@ -403,7 +403,7 @@ void applier_core::advance(evaluation_workload& block) {
   } else if (!block.began_at) {
     if (tip_->catch_up(now_))
       return;
-    if (tip_->is_costly()) { // The peer asks again once the log is applied. The next tip then has nothing to catch up.
+    if (tip_->is_costly()) { // The peer asks again once the log is applied. A new fork is then up to date.
       tip_.reset();
       out_.to_peer.emplace_back(entries_evaluated{.block = {}, .is_early = true});
       return work_.pop_front();
@@ -425,7 +425,7 @@ void applier_core::advance(evaluation_workload& block) {
   }
 }
 
-// A tip keeps replaced values in memory, so it must also end while no entries come.
+// A speculative state keeps replaced values in memory, so it must also end while no entries come.
 void applier_core::drop_old_tip() {
   const auto* block = work_.empty() ? nullptr : std::get_if<evaluation_workload>(&work_.front());
   if (!tip_ || (block != nullptr && block->has_tip))
@@ -445,7 +445,7 @@ void applier_core::handle(take_state_view request) {
   work_.push_front(std::move(begun));
 }
 
-// The log may go up to a snapshot. So a state on disk must be durable up to there before the snapshot omits it.
+// A snapshot lets the log be compacted. So a state on disk must be durable before a snapshot omits it.
 void applier_core::advance(take_state_view request) {
   state_view_taken taken{group_, {}, nullptr};
   // The peer asks again later if the state is ahead of the log, or between the pieces of a command.
@@ -465,7 +465,7 @@ void applier_core::advance(take_state_view request) {
   work_.pop_front();
 }
 
-// The disk worker builds the state beside the present one. All work behind it waits.
+// The disk worker builds the state beside the present one. All work after it waits.
 void applier_core::advance(const load_snapshot& request) {
   tip_.reset();
   if (on_disk_ && request.what.at.index <= resumed())
@@ -484,7 +484,7 @@ void applier_core::advance(const load_snapshot& request) {
   out_.old_state = std::exchange(built_.state, nullptr);
   level_ = built_.level;
   sessions_ = std::move(built_.sessions);
-  if (machine_->measure_state().bytes > 0) // The log behind the snapshot may delete it all before the next visit.
+  if (machine_->measure_state().bytes > 0) // The log after the snapshot may delete it all before the next visit.
     state_bytes_ = request.what.size_bytes;
   pieces_ = {};
   hashes_.clear();
@@ -494,7 +494,7 @@ void applier_core::advance(const load_snapshot& request) {
   finish_front();
 }
 
-// The snapshot may have gone from the disk meanwhile. Then a later one is here, and stands for it.
+// The snapshot may have been deleted meanwhile. A later snapshot then replaces it.
 void applier_core::handle(state_built built) {
   if (built.is_part)
     return receive_part(std::move(built.state));
@@ -522,7 +522,7 @@ bool applier_core::skip_to_newest_snapshot() {
   return before > 0;
 }
 
-// The commands are committed, but nobody will tell what came of them.
+// The commands are committed, but their clients will get no results.
 void applier_core::abandon_front(refusal for_queries) {
   if (const auto* batch = std::get_if<entries>(&work_.front())) {
     for (const auto& who : batch->unanswered())

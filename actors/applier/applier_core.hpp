@@ -29,9 +29,9 @@ struct applier_output {
   std::optional<build_state> build;       ///< The disk worker answers with `state_built`.
   std::shared_ptr<built_state> old_state; ///< To be freed elsewhere, because that takes time.
   std::vector<std::variant<applied_command, installed_snapshot>> to_service; ///< `service_done` is to follow.
-  std::vector<visit_machines> visits; ///< Those that have ended, in the order of their coming.
-  bool yields = false;                ///< Others get the thread, and then `apply_due` comes.
-  std::optional<instant> held_due_at; ///< `held_due` is to come then.
+  std::vector<visit_machines> visits; ///< The finished visits, in order of arrival.
+  bool yields = false;                ///< The applier yields its thread until `apply_due`.
+  std::optional<instant> held_due_at; ///< When to send `held_due`.
   std::string failure;                ///< The log cannot be applied, and the node must end.
 };
 
@@ -56,7 +56,7 @@ public:
   /// Notes that the last `work_on`, which returned `out`, has ended at `now`. Sets `applied::took` in `out`.
   void note_end(applier_output& out, instant now);
 
-  /// Whether `work_on` is due.
+  /// Returns whether `work_on` is due.
   [[nodiscard]] bool has_work() const { return !work_.empty() && !waits_ && !views_.awaits_release(); }
 
   /// See `view_guard::set_sender`. `view_released` is to follow each call.
@@ -133,32 +133,32 @@ private:
   std::size_t max_held_;
   versioned_level supported_;
   std::optional<checkpoints> on_disk_;
-  versioned_level level_ = 1; ///< In force behind the last entry that was executed.
+  versioned_level level_ = 1; ///< In force after the last entry that was executed.
   session_table sessions_;
   command_pieces pieces_; ///< No snapshot or checkpoint is taken while there are any.
   awaited_commands own_;
-  std::optional<tip> tip_; ///< Only at a leader that has just evaluated requests.
+  std::optional<tip> tip_; ///< Set only at a leader that has just evaluated requests.
   tip_policy tip_policy_;
-  bool keeps_tip_ = false; ///< Beyond the next entries.
+  bool keeps_tip_ = false; ///< The speculative state outlives the next entries.
   view_guard views_;
   std::deque<work> work_;
-  bool waits_ = false; ///< For the service, the disk worker, a part, or its next turn.
+  bool waits_ = false; ///< The applier awaits the service, the disk worker, a part, or its next time slice.
   bool waits_for_part_ = false;
   bool waits_for_turn_ = false;
   state_built built_; ///< For the snapshot at the front of `work_`.
   log_index applied_;
   term_number applied_term_;
-  std::uint64_t state_bytes_ = 0;   ///< As the peer knows it.
+  std::uint64_t state_bytes_ = 0;   ///< The state's size, as last reported to the peer.
   bool was_applying_ = false;       ///< The last `work_on` has worked on entries.
   duration applying_{};             ///< Spent on entries since the last `applied`.
-  std::deque<hashed_place> hashes_; ///< The newest few: the leader may speak of an earlier one than the last.
+  std::deque<hashed_place> hashes_; ///< The newest few hashes. The leader's entry may refer to any of them.
   bool checks_hashes_ = true;
   std::multimap<log_index, answer_queries> held_;
   bool is_held_timer_set_ = false;
   struct {
     instant began;
     std::size_t answer_bytes;
-  } turn_{}; ///< Since the applier last gave the thread back.
+  } turn_{}; ///< The work done since the applier last yielded its thread.
   instant now_{};
   applier_output out_;
 };

@@ -31,8 +31,8 @@ public:
 
 private:
   applier_state start_;
-  std::size_t stored_bytes_ = 0;  ///< Of the last checkpoint.
-  std::size_t applied_bytes_ = 0; ///< Since then.
+  std::size_t stored_bytes_ = 0;  ///< The size of the last checkpoint.
+  std::size_t applied_bytes_ = 0; ///< The entries applied since that checkpoint.
 };
 
 } // namespace troupe

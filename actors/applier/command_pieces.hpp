@@ -18,7 +18,7 @@ class command_pieces {
 public:
   [[nodiscard]] bool empty() const { return pieces_.empty(); }
 
-  /// The log has reached an entry of `term`. An earlier leader's command will never come.
+  /// Called at an entry of `term`. Drops the pieces of an earlier term, whose command will never come.
   void enter(term_number term) {
     if (!pieces_.empty() && term != term_ && !TROUPE_MUTANT(pieces_outlive_term))
       pieces_.clear();

@@ -1,5 +1,5 @@
 /// \file
-/// Decides whether a tip outlives the next change of the state.
+/// Decides whether a fork outlives the next change of the state.
 #pragma once
 
 #include "troupe/types.hpp"
@@ -10,18 +10,17 @@
 
 namespace troupe {
 
-/// While a tip lives, the state copies each part that it changes. In a large state, that slows all writes.
-/// A new tip for each block costs a fork instead. So a tip is kept only while requests are dense, or the state is
-/// small.
+/// While a fork lives, the state copies each part that it changes. In a large state, that slows all writes.
+/// The alternative costs one fork for each block. So a fork is kept only for dense requests, or a small state.
 class tip_policy {
 public:
-  /// Notes that a block's tip is ready at `now`. Forking it and catching up for the first time has taken `cost`.
+  /// Notes that a block's fork is ready at `now`. Forking it and catching up for the first time has taken `cost`.
   void note_block(duration cost, instant now) {
     paid_at_ = std::min(std::max(paid_at_, now) + std::max(least_gap, gap_ratio * cost), now + 2 * burst);
     is_dense_ = paid_at_ > now + burst;
   }
 
-  /// Notes that a block goes on behind a request. Many clients make few blocks of many requests.
+  /// Notes that a block goes on after a request. Many clients make few blocks of many requests.
   void note_request() { paid_at_ += least_gap / 4; }
 
   [[nodiscard]] bool is_dense() const { return is_dense_; }
@@ -29,10 +28,10 @@ public:
   [[nodiscard]] bool keeps_tip(std::uint64_t state_bytes) const { return is_dense_ || state_bytes < small_state_bytes; }
 
 private:
-  /// Blocks are dense if they follow each other more closely than this on average, or than so many times their cost.
+  /// Blocks are dense if their average gap is below this, or below a multiple of their cost.
   static constexpr duration least_gap = std::chrono::milliseconds{2};
   static constexpr int gap_ratio = 4;
-  /// They may be so far ahead of that pace.
+  /// How far blocks may run ahead of that pace.
   static constexpr duration burst = std::chrono::milliseconds{100};
   static constexpr std::uint64_t small_state_bytes = std::uint64_t{256} << 10;
 

@@ -13,7 +13,7 @@ namespace troupe {
 
 namespace {
 
-/// What a block of results may hold before its last entry.
+/// Returns how many bytes a block of results may hold before its last entry.
 std::size_t bytes_before_last(const evaluate_entries& asked) {
   return asked.proposal_bytes / 32;
 }
@@ -41,7 +41,7 @@ void tip::add(const std::vector<entry_batch>& batches) {
 }
 
 bool tip::catch_up(instant now) {
-  // Within the usual life of a tip, hardly any node leads twice.
+  // Within the usual life of a fork, hardly any node leads twice.
   const duration life = TROUPE_MUTANT(fork_outlives_term) ? std::chrono::seconds{60} : least_life;
   if (!ends_at_)
     ends_at_ = now + std::max(life, 10 * (now - forked_at_));
@@ -131,7 +131,7 @@ command tip::reach(const entry_view& entry, term_number term, std::int64_t time)
   return one;
 }
 
-// The applier stops at an entry that it cannot read, so the tip may ignore it.
+// The applier stops at an entry that it cannot read, so the fork may ignore it.
 std::optional<command> tip::admit(const entry_view& entry, term_number term, std::int64_t time) {
   auto one = reach(entry, term, time);
   if (entry.kind == entry_kind::command) {

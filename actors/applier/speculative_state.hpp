@@ -1,6 +1,9 @@
 /// \file
-/// The tip: a fork of a leader's state that runs ahead to the end of its log, so that requests see all earlier entries.
-/// See docs/decisions/0024-scripts.md.
+/// A fork of a leader's state that runs ahead to the end of its log, so that requests see all earlier entries.
+///
+/// For example, the leader has applied entry 10, entries 11 and 12 are uncommitted, and a script arrives.
+/// The fork applies 11 and 12, and runs the script. The script's writes become entry 13, which every replica applies.
+/// No read sees the fork, because 11 and 12 may never commit. See docs/decisions/0024-scripts.md.
 #pragma once
 
 #include "actors/applier/command_pieces.hpp"
@@ -16,13 +19,13 @@ namespace troupe {
 /// Treats each entry as `applier_core` does, but answers nobody.
 class tip {
 public:
-  /// A tip that is kept lasts this long, or ten times as long as its fork took.
+  /// A fork that is kept lasts this long, or ten times as long as its fork took.
   static constexpr auto least_life = std::chrono::milliseconds{100};
   /// Dense requests prolong its life up to this age. After each fork, both sides copy again what they change.
   static constexpr auto prolonged_life = std::chrono::seconds{1};
   /// See `evaluation_limits::split_bytes`.
   static constexpr std::size_t most_split_bytes = std::size_t{256} << 20;
-  /// A tip ends once it and the state have allocated more than this since the fork.
+  /// A fork ends once it and the state have allocated more than this since the fork.
   static constexpr std::uint64_t most_cost_bytes = std::uint64_t{16} << 20;
 
   /// What the applier has at the fork.
@@ -37,12 +40,12 @@ public:
   /// Throws `std::logic_error` if `machine` has no fork.
   tip(state_machine& machine, origin from, instant now);
 
-  /// Notes the entries that it lacks. They are applied only if another request comes.
+  /// Queues entries that the fork lacks. They are applied only if another request comes.
   void add(const std::vector<entry_batch>& batches);
-  /// Applies one noted batch, or its entries until the tip `is_costly`. Returns false if it applied none.
+  /// Applies one noted batch, or its entries until the fork `is_costly`. Returns false if it applied none.
   bool catch_up(instant now);
-  /// Applies or evaluates the entry behind the last one, and adds it or its replacement to `out`.
-  /// A mark or pieces go to `more` instead, and nothing may follow them. Returns whether it was evaluated.
+  /// Applies or evaluates the next entry, and adds it or its replacement to `out`. Returns whether it was evaluated.
+  /// An intent record or pieces go to `more` instead, and nothing may follow them.
   bool append(const entry_view& entry, const evaluate_entries& asked, entry_block_builder& out,
               std::vector<entry_block>& more);
 
@@ -54,7 +57,7 @@ public:
   [[nodiscard]] state_machine& fork() { return *fork_; }
   [[nodiscard]] std::uint64_t epoch() const { return epoch_; }
   [[nodiscard]] instant ends_at() const { return ends_at_.value_or(instant::max()); }
-  /// Lets it last `least_life` from `now` on, within `prolonged_life`.
+  /// Keeps the fork for `least_life` from `now` on, within `prolonged_life`.
   void prolong(instant now) { ends_at_ = std::max(ends_at(), std::min(now + least_life, forked_at_ + prolonged_life)); }
   /// Returns how long it took to fork, and to catch up for the first time.
   [[nodiscard]] duration setup_time() const { return setup_time_.value_or(duration{}); }
@@ -62,7 +65,7 @@ public:
   [[nodiscard]] bool is_spoiled() const { return is_spoiled_; }
   /// Counts bytes that the fork or the state has allocated. The other one may hold the values that they replace.
   void add_cost(std::uint64_t bytes) { cost_bytes_ += bytes; }
-  /// Returns whether the tip may hold too much memory. It must be dropped then.
+  /// Returns whether the fork may hold too much memory. It must be dropped then.
   [[nodiscard]] bool is_costly() const { return cost_bytes_ > most_cost_bytes; }
 
 private:
@@ -83,7 +86,7 @@ private:
   session_table sessions_;
   command_pieces pieces_;
   std::uint64_t epoch_;
-  log_index last_; ///< Of the entries that are applied or noted.
+  log_index last_; ///< The last entry that is applied or queued.
   std::deque<entry_batch> noted_;
   answer_list dropped_answers_;
   instant forked_at_;
@@ -93,7 +96,7 @@ private:
   bool is_spoiled_ = false;
 };
 
-/// A block on its way through the tip.
+/// A block on its way through the fork.
 struct evaluation_workload {
   /// Evaluates up to the next request. Returns true once `done` is to go to the peer, which sends the rest again.
   [[nodiscard]] bool advance(tip& on, instant now);

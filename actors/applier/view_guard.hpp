@@ -18,7 +18,7 @@
 
 namespace troupe {
 
-/// Replicas take views at different times, so no replicated room can count their copies.
+/// Replicas take views at different times, so the replicated memory budget cannot count their copies.
 class view_guard {
 public:
   /// Sends work to the actor that reads snapshots' views. `note_released` is to follow once it is done.
@@ -38,8 +38,7 @@ public:
     return guarded;
   }
 
-  /// Call it when `machine` has allocated `bytes`, also within a command. It measures the more often, the less memory
-  /// is left.
+  /// Called when `machine` has allocated `bytes`, also within a command. Measures more often as memory runs out.
   void note_allocated(state_machine& machine, std::uint64_t bytes) {
     if (bytes < unchecked_bytes_) [[likely]]
       unchecked_bytes_ -= bytes;
@@ -105,8 +104,8 @@ private:
 
   release_sender send_;
   std::weak_ptr<guarded_view> snapshot_;
-  bool has_abandoned_ = false; ///< The last snapshot.
-  bool is_retry_ = false;      ///< The one before it was abandoned.
+  bool has_abandoned_ = false; ///< The last snapshot was abandoned.
+  bool is_retry_ = false;      ///< The snapshot before the last was abandoned.
   bool awaits_release_ = false;
   std::uint64_t unchecked_bytes_ = allocation_meter::portion_bytes; ///< May be allocated before the next check.
 };

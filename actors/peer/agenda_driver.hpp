@@ -20,7 +20,7 @@ public:
   void handle(courier_ready) { has_courier_ = true; }
   void handle(effect_done done) { done_ = std::max(done_, done.id); }
 
-  /// Due at the end of each step. Returns entries to propose, and then needs `note_proposed`.
+  /// Called at the end of each step. Returns entries to propose. The caller then calls `note_proposed`.
   [[nodiscard]] std::optional<entry_block> advance() { return report_ ? advance_with_report() : std::nullopt; }
   void note_proposed(bool is_accepted);
   [[nodiscard]] instant deadline() const { return report_ ? deadline_with_report() : instant::max(); }
@@ -37,7 +37,7 @@ private:
 
   peer_context& peer_;
   std::shared_ptr<const agenda_report> report_; ///< Null if the state machine has no agenda.
-  term_number term_;                            ///< That this peer leads, once it has applied all earlier terms. Or 0.
+  term_number term_;                            ///< The term that this peer leads, once earlier terms are applied. Or 0.
   bool has_courier_ = false;
   std::uint64_t handed_ = 0; ///< The courier has the effects up to here.
   std::uint64_t done_ = 0;   ///< Its receiver has acknowledged them up to here.

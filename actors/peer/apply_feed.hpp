@@ -11,13 +11,13 @@ public:
   apply_feed(peer_context& peer, client_requests& requests, node_session& session)
       : peer_{peer}, requests_{requests}, session_{session} {}
 
-  /// Hands on what is committed, in order, as far as `bounds::apply_backlog_bytes` allows.
+  /// Sends committed entries to the applier, in order, as far as `bounds::apply_backlog_bytes` allows.
   void feed();
   void install(const snapshot_mark& what);
   void handle(const applied& report);
   void handle(const fetch_entries& request);
   void handle(const log_read& read);
-  /// Due after each snapshot that this peer has written.
+  /// Called after each snapshot that this peer has written.
   void retry_waiting_for_copy();
 
   [[nodiscard]] log_index fed_index() const { return fed_; }

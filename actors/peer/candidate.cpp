@@ -10,7 +10,7 @@ next_role candidate::start() {
     peer_.vote = {peer_.term().next(), TROUPE_MUTANT(own_vote_not_recorded) ? nobody : peer_.self, peer_.vote.lost};
   }
   if (is_pre_vote_ && cause_ == election_cause::death) {
-    // It keeps its leader and its timer, so nothing is lost if the links were wrong.
+    // The peer keeps its leader and its timer, so nothing is lost if that leader is alive after all.
     peer_.info("event=pre_vote term=", peer_.term(), " dead_leader=", peer_.leader);
   } else {
     peer_.info(is_pre_vote_ ? "event=pre_vote term=" : "event=election term=", peer_.term());
@@ -22,7 +22,7 @@ next_role candidate::start() {
   return next;
 }
 
-// Its own vote counts once it is durable, like anyone's.
+// A candidate's own vote counts once it is durable, like any other vote.
 next_role candidate::note_durable() {
   if (votes_.has_answered(peer_.self) || !peer_.disk.is_durable(peer_.vote))
     return {};
@@ -31,7 +31,7 @@ next_role candidate::note_durable() {
   return next;
 }
 
-// It asks nobody before its own vote counts. A pre-vote promises nothing, so it waits for no write.
+// A candidate requests votes only once its own is durable. A pre-vote promises nothing, so it waits for no write.
 void candidate::ask_for_votes() {
   const auto heartbeat = peer_.options.times.heartbeat;
   asks_again_at_ = peer_.now + (cause_ == election_cause::death ? std::min(leader_watch::pace, heartbeat) : heartbeat);
@@ -60,8 +60,8 @@ next_role candidate::handle(const vote_reply& reply) {
   return {};
 }
 
-// Two candidates of one term may have split the votes. The one whom the other would elect runs again soon, so they do
-// not meet again. It first gives the remaining voters as long again as its election has taken.
+// Two candidates of one term may have split the votes. The one that the other would elect retries early.
+// It first waits for the remaining voters, as long again as its election has taken.
 void candidate::note_rival(const request_vote& request) {
   if (is_pre_vote_ || request.pre_vote || request.about.term != peer_.term())
     return;
@@ -80,7 +80,7 @@ next_role candidate::count(peer_id voter, bool is_granted) {
 next_role candidate::tick() {
   if (peer_.now < asks_again_at_)
     return {};
-  // Those voters may have heard the dead leader a moment before, or their promise of a read lease may have ended.
+  // Those voters may have had contact with the dead leader a moment before, or their promise of a read lease may have ended.
   if (((is_pre_vote_ && cause_ == election_cause::death) || peer_.may_promise()) && !TROUPE_MUTANT(no_retry_of_refused_votes))
     votes_.forget_refusals();
   ask_for_votes();

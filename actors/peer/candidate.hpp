@@ -14,7 +14,7 @@ public:
 
   [[nodiscard]] next_role start();
   [[nodiscard]] next_role handle(const vote_reply& reply);
-  /// Another peer asks for votes.
+  /// Called when another candidate requests this peer's vote.
   void note_rival(const request_vote& request);
   [[nodiscard]] next_role note_durable();
   [[nodiscard]] next_role tick();

@@ -23,16 +23,17 @@ struct rests_on {
 /// A message waits until the write it rests on is durable (paper, Figure 2: persistent state).
 ///
 /// Handlers only note changes and messages here. `raft::step` ends with `write` and then `release`.
-/// A write is named by its id, never by an index: a late report of entries that were cut must not vouch for new ones.
+/// A write is named by its id, never by an index. For example, write 1 holds entry 7. A new leader replaces that
+/// entry, in write 2. When write 1 completes, "entry 7 is durable" would acknowledge the wrong entry.
 class durability {
 public:
   /// Continues a recovered log, all of which is durable.
   durability(hard_state vote, log_index last) : written_vote_{vote}, written_last_{last}, durable_last_{last} {}
 
   void append(entry_batch batch) { next_.append.push_back(std::move(batch)); }
-  /// Cuts the log from that index on. Unwritten entries behind the cut never reach the disk.
+  /// Truncates the log from that index on. Truncated entries that are still unwritten never reach the disk.
   void cut(log_index from);
-  /// The log begins behind a snapshot. With `void_from`, the entries from there on do not continue it.
+  /// The log begins after a snapshot. With `void_from`, the entries from there on do not continue it.
   void start_at(const log_start& start, std::optional<log_index> void_from = {});
   void send(peer_message message, rests_on what = rests_on::term_and_vote()) {
     fresh_.push_back({std::move(message), what});
@@ -42,7 +43,7 @@ public:
   void write(group_id group, const hard_state& vote, log_index last, instant now, std::vector<persist>& out);
   /// Lets those messages of this step leave whose writes are durable, and holds the others back.
   void release(std::vector<peer_message>& out);
-  /// All writes up to that one are durable. A reply that has waited since an earlier term becomes a refusal in `term`.
+  /// Notes that all writes through `up_to` are durable. A waiting reply of an earlier term becomes a refusal in `term`.
   void complete(write_id up_to, term_number term, instant now);
 
   [[nodiscard]] const std::vector<entry_batch>& unwritten() const { return next_.append; }
@@ -52,11 +53,11 @@ public:
   [[nodiscard]] bool is_durable(const hard_state& vote) const {
     return vote == written_vote_ && newest_vote_ <= completed_;
   }
-  /// The last entry of the present log that is durable. A cut counts at once, written or not.
+  /// Returns the last durable entry of the present log. A truncation counts at once, written or not.
   [[nodiscard]] log_index durable_last() const;
-  /// So many replies wait that the oldest are dropped. A leader remembers no more of its requests than this.
+  /// Returns whether so many replies wait that the oldest are dropped. A leader remembers no more requests than this.
   [[nodiscard]] bool is_congested() const { return held_.size() >= 4096; }
-  /// When the disk will have owed a report for `patience`, or longer for a large entry. Never, while it is idle.
+  /// Returns when the disk counts as stalled: after `timeout`, or later for a large entry. An idle disk never stalls.
   [[nodiscard]] instant stalls_at(duration patience) const;
   /// Returns since when the disk owes a report; nothing while it is idle.
   [[nodiscard]] std::optional<instant> busy_since() const;
@@ -77,7 +78,7 @@ private:
 
   log_write next_;
   std::optional<log_index> void_from_; ///< By `next_`.
-  std::vector<waiting_message> fresh_; ///< Of this step.
+  std::vector<waiting_message> fresh_; ///< The messages of this step.
   std::deque<waiting_message> held_;
   std::deque<pending_write> pending_;
   hard_state written_vote_;

@@ -15,15 +15,15 @@ class evaluation_reporter {
 public:
   explicit evaluation_reporter(const raft_state& peer) : peer_{peer} {}
 
-  /// A block goes to the applier.
+  /// Called when a block goes to the applier.
   void begin(instant now);
-  /// The applier has answered.
+  /// Called when the applier has answered.
   void note_result(bool has_pieces, instant now);
-  /// The whole result is in the log, or was dropped.
+  /// Called when the whole result is in the log, or was dropped.
   void note_appended();
-  /// The present evaluation was killed.
+  /// Called when the present evaluation was killed.
   void note_kill() { report_.is_killed = is_urgent_ = true; }
-  /// The peer leads no more.
+  /// Called when the peer stops leading.
   void cancel() { since_.reset(); }
 
   /// Returns the report that is due, if any. `phase` is that of the applier.
@@ -42,7 +42,7 @@ private:
   struct period {
     instant began;
     instant ended;
-    /// Returns how much of it lies behind `from`.
+    /// Returns how much of the period lies after `from`.
     [[nodiscard]] duration since(instant from) const;
   };
 
@@ -56,12 +56,12 @@ private:
   bool is_open_ = false; ///< The applier has a block.
   bool is_reported_ = false;
   bool is_urgent_ = false;
-  bool is_appending_ = false; ///< A long result has not wholly entered the log,
-  log_index awaited_;         ///< or it ends here.
-  log_index commit_;          ///< As last seen,
-  instant progressed_at_;     ///< and since when.
-  period last_;               ///< Of the last evaluation that was reported.
-  period excused_;            ///< Of the one that the first held block has waited for longest.
+  bool is_appending_ = false; ///< A long result has not wholly entered the log.
+  log_index awaited_;         ///< The last entry of a long result that is in the log.
+  log_index commit_;          ///< The commit index, as last seen.
+  instant progressed_at_;     ///< When `commit_` was first seen.
+  period last_;               ///< The last evaluation that was reported.
+  period excused_;            ///< The evaluation that has delayed the first held block longest.
 };
 
 } // namespace troupe

@@ -111,7 +111,7 @@ void evaluations::handle(const kill_evaluation& order) {
     reporter_.note_kill();
 }
 
-// A short limit must not depose a leader for a mere hitch.
+// A short time limit must not depose a leader for a brief delay.
 duration evaluations::patience() const {
   const auto& options = peer_.state.options;
   const auto usual = 2 * options.evaluation_limit;

@@ -22,13 +22,13 @@ public:
   static constexpr auto pulse_patience = std::chrono::seconds{2};
   /// So many pieces may await a quorum or the leader's disk. One long write would look like a disk that hangs.
   static constexpr std::uint64_t most_open_pieces = 4;
-  /// Each mark takes a commit. Once a block has waited for so many, the next one covers all its requests.
+  /// Each intent record takes a commit. After a block has awaited this many, the next record covers all its requests.
   static constexpr std::uint64_t most_single_marks = 16;
 
   explicit evaluations(peer_context& peer) : peer_{peer} {}
 
-  /// Returns entries that may enter the log now, or sends the first held block to the applier. That has been given the
-  /// log up to `fed`. Call it at the end of each step, until it returns nothing.
+  /// Returns entries that may enter the log now, or sends the first held block to the applier.
+  /// The applier has the log up to `fed`. Call this at the end of each step, until it returns nothing.
   [[nodiscard]] std::optional<raft_event::evaluated> advance(log_index fed);
   void handle(evaluation_begun) { began_at_ = peer_.now; }
   void handle(entries_evaluated result);
@@ -50,14 +50,14 @@ private:
 
   peer_context& peer_;
   std::uint64_t epoch_ = 0;
-  term_number term_;                          ///< Of the last block that was sent,
-  std::optional<std::int64_t> open_time_;     ///< and its log time, until the applier has answered.
+  term_number term_;                          ///< The term of the last block that was sent.
+  std::optional<std::int64_t> open_time_;     ///< That block's log time, until the applier has answered.
   std::deque<raft_event::evaluated> results_; ///< They wait for room among the uncommitted entries.
-  log_index mark_;                            ///< Nothing is evaluated until this entry is committed,
-  log_index awaited_;                         ///< and this one is applied.
+  log_index mark_;                            ///< Evaluation waits until this intent record is committed.
+  log_index awaited_;                         ///< Evaluation waits until this entry is applied.
   std::shared_ptr<evaluation_watch> watch_;   ///< Of the open block; may be null.
   std::uint64_t progress_ = 0;                ///< As last seen there.
-  std::optional<instant> began_at_;           ///< Or when the watch last showed progress.
+  std::optional<instant> began_at_;           ///< When the block began, or last showed progress.
   evaluation_reporter reporter_{peer_.state};
   bool is_stuck_ = false;
 };

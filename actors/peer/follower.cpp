@@ -30,7 +30,7 @@ void follower::hear_leader(peer_id id) {
 
 void follower::append(const append_entries& request, append_reply reply) {
   auto& disk = peer_.disk;
-  if (request.number != 0) // Others are made up, while a large message comes in.
+  if (request.number != 0) // A link generates requests with number 0 while a large message arrives.
     peer_.clock.follow(request.about.term, request.times.log_time, request.times.clock_error, peer_.now);
   if (disk.is_congested() && !request.batches.empty()) { // The disk hangs. The leader goes back to what is durable.
     reply.last = disk.durable_last();
@@ -47,16 +47,17 @@ void follower::append(const append_entries& request, append_reply reply) {
   for (const auto& batch : plan.fresh)
     peer_.append(batch);
   reply.last = peer_.log.last_index();
-  // Entries behind what the request has proven may be another leader's: they are neither committed nor acknowledged.
+  // Entries after those that the request matched may be another leader's. They are neither committed nor acknowledged.
+  // For example, this log ends at 9, and a request matches up to 7 with commit index 9. Only 7 is committed here.
   peer_.set_commit(std::min(request.commit, TROUPE_MUTANT(commits_unmatched) ? reply.last : plan.proven));
   if (request.commit == peer_.commit && peer_.log.term_at(peer_.commit) == peer_.term()) {
     peer_.up_to_date_at = peer_.now;
-    peer_.confirm(request.times.confirmed); // The request may have lain in a socket for long.
+    peer_.confirm(request.times.confirmed); // The request may have waited long in a socket.
   }
   const auto durable = std::min(plan.proven, disk.durable_last());
   if (const auto there = std::min(durable, peer_.commit);
       peer_.vote.lost != 0 && request.repair.lost == peer_.vote.lost && there >= request.repair.until) {
-    peer_.vote.lost = 0; // All that it can have acknowledged is there again.
+    peer_.vote.lost = 0; // The log again has all that this peer may have acknowledged.
     peer_.info("event=repaired index=", there);
   }
   reply.success = true;
@@ -65,7 +66,7 @@ void follower::append(const append_entries& request, append_reply reply) {
   disk.send(reply, rests_on::log_up_to(reply.match));
 }
 
-// No read rests on this: each needs a quorum's echo or promise. Loyalty only keeps a cluster calm.
+// Leader stickiness only prevents needless elections. No read relies on it: each needs a quorum's reply or promise.
 bool follower::is_loyal() const {
   return heard_at_ && peer_.now - *heard_at_ < peer_.options.times.election_timeout_min
       && !peer_.watch.is_dead(peer_.now);

@@ -10,11 +10,11 @@ class follower {
 public:
   explicit follower(raft_state& peer) : peer_{peer} {}
 
-  /// The leader of the present term has sent something.
+  /// Called for each message from the leader of the present term.
   void hear_leader(peer_id id);
-  /// Appends what is new, and sends `reply`, which is a refusal so far.
+  /// Appends the new entries, and sends `reply`. The caller has prepared it as a refusal.
   void append(const append_entries& request, append_reply reply);
-  /// It has heard its leader of late, and gives no vote to another (thesis 4.2.3).
+  /// Returns whether the leader was in contact recently. The follower then refuses votes (thesis 4.2.3).
   [[nodiscard]] bool is_loyal() const;
 
   [[nodiscard]] next_role tick();

@@ -9,7 +9,7 @@
 
 namespace troupe {
 
-/// Each held entry becomes exactly one entry of the log. Only a mark or a piece before it changes its index.
+/// Each held entry becomes exactly one entry of the log. Only an intent record or a piece before it changes its index.
 class held_blocks {
 public:
   [[nodiscard]] bool empty() const { return blocks_.empty(); }
@@ -19,7 +19,7 @@ public:
   [[nodiscard]] bool has_requests_first() const { return blocks_.front().has_requests; }
   [[nodiscard]] bool is_first_resent() const { return blocks_.front().is_resent; }
   [[nodiscard]] instant first_held_at() const { return blocks_.front().since; }
-  /// Returns for how many marks the first block has waited.
+  /// Returns for how many intent records the first block has waited.
   [[nodiscard]] std::uint64_t marks_awaited() const { return marks_ - blocks_.front().marks_before; }
 
   void note_mark() { ++marks_; }

@@ -11,7 +11,7 @@ namespace troupe {
 
 class latency_meter {
 public:
-  /// The disk has finished a sync that began at `since`.
+  /// Records a finished sync that began at `since`.
   void note_sync(instant since, instant now);
   /// Follows each step of the peer. The entries that a leader appends in one step count as one batch.
   void note_log(bool is_leader, log_index last, log_index commit, instant now);

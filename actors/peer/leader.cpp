@@ -27,7 +27,7 @@ void leader::end(refusal why) {
     peer_.confirm(*at);
   peer_.out.leadership_ended = peer_.commit;
   peer_.out.followers_changed = true;
-  peer_.timer.restart(peer_.now); // It has not been running.
+  peer_.timer.restart(peer_.now); // A leader's election timer does not run.
 }
 
 // -- commands and reads ----------------------------------------------------------------------------------------------
@@ -122,7 +122,7 @@ bool leader::admit(const envelope& about, std::uint32_t incarnation, std::uint64
   one.can_vote = lost == 0 || (one.can_vote && lost == one.repair.lost);
   if (lost == 0 || lost == one.repair.lost)
     return true;
-  one.match = {}; // It may lack what it has proven, also in replies that are still under way.
+  one.match = {}; // The follower may have lost acknowledged entries, even those of replies under way.
   one.repair = {lost, peer_.log.last_index()};
   peer_.warn("event=follower_lost follower=", about.from, " repaired_at=", one.repair.until);
   restart_replicator(about.from);
@@ -169,6 +169,10 @@ next_role leader::handle(const follower_heard& report) {
 }
 
 // Only an entry of the leader's own term is committed by counting (§5.4.2). Its own copy counts once it is durable.
+//
+// For example (Figure 8), the leader of term 4 copies entry 2, of term 2, to a majority. That entry is not safe yet:
+// a node whose entry 2 has term 3 can still be elected, and overwrite it. Once entry 3, of term 4, is on a majority,
+// that node cannot win. Both entries then commit together.
 next_role leader::advance() {
   const auto own = TROUPE_MUTANT(counts_unsynced_entry) ? peer_.log.last_index() : peer_.disk.durable_last();
   auto held = at_quorum(&follower_progress::match, own);
@@ -197,8 +201,8 @@ void leader::confirm_reads() {
 
 // -- staying leader --------------------------------------------------------------------------------------------------
 
-// Replicators send nothing after this, so a leader whose disk hangs goes quiet and is replaced. A full disk is no
-// reason to go: the leader answers reads, and hands over as soon as a follower has room.
+// Replicators send nothing after this time, so a leader whose disk hangs is replaced. A full disk does not count:
+// the leader still answers reads, and transfers leadership as soon as a follower has disk space.
 instant leader::lease_until() const {
   const auto usual = peer_.now + peer_.options.times.election_timeout_min;
   return peer_.is_disk_full ? usual : std::min(usual, peer_.disk_stalls_at());

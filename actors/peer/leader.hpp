@@ -11,13 +11,13 @@ namespace troupe::role {
 
 /// What a leader knows of another member.
 struct follower_progress {
-  std::uint32_t incarnation = 1; ///< Of its replicator,
-  log_position probe_from;       ///< whose first request goes behind this entry.
-  instant sent_at{};             ///< When the newest request was sent that it has answered.
+  std::uint32_t incarnation = 1; ///< Identifies the follower's present replicator.
+  log_position probe_from;       ///< That replicator's first request starts after this entry.
+  instant sent_at{};             ///< When the newest answered request was sent.
   log_index match{};             ///< Its log is durably equal to the leader's up to here (Figure 2, matchIndex).
-  std::uint64_t read_round = 0;  ///< The newest that it has echoed.
+  std::uint64_t read_round = 0;  ///< The newest read round that the follower has echoed.
   troupe::repair repair{};       ///< The last loss that it declared, and how far it must be repaired.
-  bool can_vote = true;          ///< Not from that loss on, until it says that it is repaired.
+  bool can_vote = true;          ///< False from that loss until the follower reports its log repaired.
   bool is_disk_full = false;
   bool has_hung_up = true; ///< It has not answered this leader yet, or its link has closed since.
   spare_for spare = {};
@@ -34,7 +34,7 @@ public:
   explicit leader(raft_state& peer);
   leader(const leader&) = delete; ///< Its parts refer to each other.
   leader& operator=(const leader&) = delete;
-  /// Fails the reads that wait. It is the last call.
+  /// Fails the waiting reads. Nothing may be called afterwards.
   void end(refusal why);
 
   [[nodiscard]] std::optional<refusal> propose(entry_block block, bool has_requests = false);
@@ -43,19 +43,19 @@ public:
   void flush(instant lease_time);
   /// Sets or corrects log time. Returns false while commands must wait for that.
   [[nodiscard]] bool keep_time() { return time_.keep(!is_handing_over() && has_room_at_quorum()); }
-  /// Ends each step: makes the replicators' news, and says whether the new entries are written now.
+  /// Ends each step, and makes the update for the replicators. Returns whether the new entries are written now.
   [[nodiscard]] bool finish_step();
 
-  /// Whether the reply answers a present replicator, and may count.
+  /// Returns whether a reply answers a present replicator, and so may count.
   [[nodiscard]] bool admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost);
   [[nodiscard]] next_role handle(const follower_heard& report);
-  /// Commits and confirms what a quorum has by now.
+  /// Commits the entries and confirms the reads that a quorum has acknowledged.
   [[nodiscard]] next_role advance();
   [[nodiscard]] next_role tick(bool was_paused);
   [[nodiscard]] next_role yield_if_full();
   void restart_replicator(peer_id id);
   void note_closed_link(peer_id id);
-  /// Says why not, if not.
+  /// Begins a leadership transfer. Returns why it cannot, or an empty string.
   [[nodiscard]] std::string hand_over(peer_id wanted);
   /// Writes the next configuration entry on the way to the request's goal, if it may.
   [[nodiscard]] change_step change_members(const change_request& request);
@@ -66,9 +66,9 @@ public:
   [[nodiscard]] bool is_current(peer_id id, term_number term, std::uint32_t incarnation) const;
   [[nodiscard]] const leader_log& log() const { return log_; }
   [[nodiscard]] bool wants_flush() const { return !peer_.disk.unwritten().empty() || reads_.has_fresh(); }
-  /// It takes nothing new then.
+  /// Returns whether the leader is giving up its role. It accepts no new commands then.
   [[nodiscard]] bool is_handing_over() const { return transfer_ || !peer_.members().is_voter(peer_.self); }
-  /// When a quorum last heard it, once it has committed in its term.
+  /// Returns when the leader last reached a quorum; nothing until it has committed in its term.
   [[nodiscard]] std::optional<instant> up_to_date_at(instant now) const;
   /// Returns when a quorum last confirmed it, once it has committed in its term.
   [[nodiscard]] std::optional<instant> confirmed_at(instant now) const;
@@ -82,7 +82,7 @@ private:
     instant asked_at{};
   };
 
-  /// The highest value of that field which a quorum has reached.
+  /// Returns the highest value of that field which a quorum has reached.
   template <class T>
   [[nodiscard]] T at_quorum(T follower_progress::*field, T own) const {
     return quorum_value(peer_.members(), [&](peer_id id) { return id == peer_.self ? own : followers_.at(id).*field; });
@@ -107,7 +107,7 @@ private:
 
   raft_state& peer_;
   std::map<peer_id, follower_progress> followers_;
-  log_index before_term_ = peer_.log.last_index(); ///< Entries behind it are of the leader's own term.
+  log_index before_term_ = peer_.log.last_index(); ///< Entries after it are of the leader's own term.
   leader_log log_{peer_};
   time_keeper time_{peer_, log_};
   read_index reads_;
@@ -118,7 +118,7 @@ private:
   log_index recent_commit_ = before_term_; ///< Taken anew each election timeout. A follower that has it has caught up.
   instant recent_commit_at_ = peer_.now;
   std::optional<transfer> transfer_;
-  bool has_news_ = true; ///< In this step.
+  bool has_news_ = true; ///< This step sends the replicators an update.
   bool flushes_ = true;
 };
 

@@ -19,7 +19,7 @@ public:
   void append(entry_block block, bool has_requests = false);
   /// Returns whether the configuration has entered the log. Otherwise it is held.
   [[nodiscard]] bool append_configuration(const membership& next);
-  /// Replaces the first held entries, and releases the blocks behind them.
+  /// Replaces the first held entries, and releases the blocks after them.
   /// Returns whether a configuration has entered the log.
   [[nodiscard]] bool append_evaluated(const raft_event::evaluated& event);
   /// Committed entries count against the bound no more.

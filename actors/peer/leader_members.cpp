@@ -9,7 +9,7 @@ bool leader::are_members_changing() const {
   return log_.holds_configuration() || peer_.commit < peer_.history.newest_index() || !peer_.members().outgoing.empty();
 }
 
-/// It answers, has room and a sound log, and holds durably all that was committed an election timeout ago.
+/// Returns whether a member replies, has disk space and a sound log, and has stored `recent_commit_`.
 bool leader::is_caught_up(peer_id id) const {
   if (id == peer_.self)
     return !peer_.is_disk_full;
@@ -19,7 +19,7 @@ bool leader::is_caught_up(peer_id id) const {
 }
 
 std::string leader::why_not_now(const change_request& request) const {
-  // Until then an earlier leader's change may be under way that this log knows nothing of.
+  // Until the leader commits in its term, an earlier leader's change may be under way that this log lacks.
   if (peer_.commit <= before_term_ && !TROUPE_MUTANT(changes_voters_early))
     return "the leader has not committed an entry of its term yet";
   if (are_members_changing())
@@ -66,7 +66,7 @@ change_step leader::change_members(const change_request& request) {
             "the voters would have no majority that is connected and has caught up; first bring back those that "
             "are away, or remove those that are lost for good"};
   }
-  // The first entry only names the founders. Once it is committed, no older program is heard.
+  // The first entry only names the founders. Once it is committed, older programs are refused.
   if (present.version == 0)
     step.members = {present.cluster_id, 1, present.members};
   append_configuration(step.members);
@@ -91,7 +91,7 @@ void leader::adopt_configuration() {
   flushes_ = peer_.out.followers_changed = true;
 }
 
-/// What a leader does unasked: it ends a joint configuration, leaves if it is removed, and promotes learners.
+/// Takes the steps that need no request: ends a joint configuration, steps down if removed, and promotes learners.
 next_role leader::advance_change() {
   const auto& present = peer_.history.newest();
   if (present.version == 0 || peer_.commit < peer_.history.newest_index() || peer_.commit <= before_term_
@@ -103,7 +103,7 @@ next_role leader::advance_change() {
   if (!peer_.members().outgoing.empty()) {
     append_configuration(leave_joint(present));
   } else if (!peer_.members().is_voter(peer_.self)) {
-    // It has taken no command since it wrote that entry, but some may have been held behind it.
+    // The leader has accepted no command since that entry, but some may still be held.
     if (peer_.commit < log_.last_accepted())
       return {};
     if (const auto next = successor(nobody); next != nobody)

@@ -1,11 +1,11 @@
-// Leadership transfer (thesis 3.10). The leader takes nothing new, finishes what it took, and asks a follower that has
-// everything to run at once. If none does, it goes on.
+// Leadership transfer (thesis 3.10). The leader stops accepting commands, and finishes the accepted ones.
+// It then sends `timeout_now` to a follower that has its whole log. If no follower takes over, it resumes.
 #include "actors/peer/leader.hpp"
 #include "messages/mutant_names.hpp"
 
 namespace troupe::role {
 
-/// The first follower with an id behind `after` that could lead; `nobody` if there is none.
+/// Returns the first follower with an id above `after` that could lead; `nobody` if there is none.
 peer_id leader::successor(peer_id wanted, bool needs_all_entries, peer_id after) const {
   for (const auto& [id, one] : followers_)
     if (id > after && (wanted == nobody || id == wanted) && peer_.members().is_voter(id) && !one.is_disk_full

@@ -1,5 +1,5 @@
 /// \file
-/// When a leader counts as dead, and when a follower runs for its place: sooner than an election timeout says.
+/// Detects a dead leader, so that a follower can start an election before its election timeout.
 #pragma once
 
 #include "messages/sighting.hpp"
@@ -16,17 +16,20 @@ namespace troupe {
 
 /// Judges the leader by what the node's links have seen of its process.
 ///
-/// It is dead once its side has closed both links, and dialing it again is refused, or is not answered for one
-/// heartbeat. Or once its node has been started again: whoever starts follows. One closed link shows nothing, and that
-/// nothing is heard of a leader is for the election timeout.
+/// The leader counts as dead in two cases:
+///
+/// * It has closed both links, and a new connection is refused, or gets no reply within one heartbeat.
+/// * Its node has restarted. A node always starts as a follower.
+///
+/// One closed link proves nothing. Mere silence is left to the election timeout.
 class leader_watch {
 public:
-  /// Candidates begin so long after each other, and ask those again who have refused them.
+  /// The gap between two candidates' starts, and between retries of a refused request.
   static constexpr duration pace = std::chrono::milliseconds{20};
 
   explicit leader_watch(duration heartbeat) : heartbeat_{heartbeat} {}
 
-  /// `leader` leads, in the process that it is in now. So many voters may run for its place before this peer.
+  /// Watches the present process of `leader`. `turn` voters may start an election before this peer.
   void follow(peer_id leader, unsigned turn) {
     leader_ = leader;
     turn_ = turn;
@@ -49,9 +52,9 @@ public:
     }
   }
 
-  /// Another runs for whom this peer would vote: it goes first, and may ask again.
+  /// Defers this peer's election for a candidate that it would vote for.
   void let_run(instant now) { asked_ = now; }
-  /// This peer cannot lead now: it leaves it to the others, and to the election timeout.
+  /// Gives up the early election, because this peer cannot lead now.
   void stand_aside() { stands_aside_ = true; }
 
   [[nodiscard]] bool is_dead(instant now) const {
@@ -62,8 +65,8 @@ public:
     return now >= died_at();
   }
 
-  /// When this peer is to ask for pre-votes; never, while the leader is not known to be dead.
-  /// The turns begin no sooner than `earliest`.
+  /// Returns when this peer requests pre-votes; never, unless the leader is known to be dead.
+  /// The first voter begins no sooner than `earliest`.
   [[nodiscard]] instant runs_at(instant earliest = instant::min()) const {
     const auto died = std::max(died_at(), earliest);
     if (died == instant::max() || stands_aside_)
@@ -73,7 +76,7 @@ public:
   }
 
 private:
-  /// Of one member, since when.
+  /// What the links have observed of one member's process, and since when.
   struct process {
     std::optional<instant> outward_closed;
     std::optional<instant> inward_closed;

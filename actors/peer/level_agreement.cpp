@@ -106,7 +106,7 @@ versioned_level level_agreement::lowest(const membership& members, versioned_lev
   return level;
 }
 
-// A request that has ended leaves no wish behind: it must not close the way back later.
+// A request that has ended is forgotten. Otherwise it could prevent a downgrade later.
 versioned_level level_agreement::next_promise(const membership& members) const {
   auto wanted = higher_of(wanted_, founding_);
   for (const auto& each : requests_)

@@ -70,11 +70,11 @@ public:
   }
 
   [[nodiscard]] const level_state& state() const { return state_; }
-  /// Whether a disk that has promised `promised` may join the cluster.
+  /// Returns whether a disk that has promised `promised` may join the cluster.
   [[nodiscard]] bool admits(versioned_level promised) const;
-  /// Whether ticks have no effect.
+  /// Returns whether ticks have no effect.
   [[nodiscard]] bool is_settled() const;
-  /// When a tick is due for the next request.
+  /// Returns when a tick is due for the next request.
   [[nodiscard]] instant deadline() const;
 
 private:

@@ -8,7 +8,7 @@
 
 namespace troupe {
 
-// A request may have lain in a socket, which makes its time seem behind. A leader's time can only run 1 % slow.
+// A request may have waited in a socket, which makes its time seem behind. A leader's time can only run 1 % slow.
 void log_clock::follow(term_number term, std::int64_t time, std::int64_t own_error, instant now) {
   const auto slowdown = take_slowdown(now);
   const auto sample = time - microseconds_at(now);
@@ -63,6 +63,7 @@ std::int64_t log_clock::take_slowdown(instant now) {
 }
 
 // Log time jumps only to a time that a majority has certainly reached. Where it is ahead, it runs 1 % slow.
+// For example, one of three clocks jumps a day ahead. Log time ignores it, so no key expires early.
 void log_clock::correct(instant now) {
   const auto allowed = take_slowdown(now);
   if (!agreed_)

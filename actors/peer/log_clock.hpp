@@ -27,7 +27,7 @@ public:
 
   /// The log that this peer has recovered may raise the offset. It cannot set log time before that log is applied.
   void expect_offset() { may_have_offset_ = true; }
-  /// The state machine has this offset, and can raise it.
+  /// Records the time offset of a state machine that can raise it.
   void note_offset(std::int64_t offset) { offset_ = offset; }
   /// A leader has sent its log time, and the error of this peer's clock. `time` is 0 if it has none.
   void follow(term_number term, std::int64_t time, std::int64_t own_error, instant now);
@@ -37,7 +37,7 @@ public:
 
   /// Returns log time minus the monotonic clock. Nothing: it is not set, or there are no wall clocks.
   [[nodiscard]] std::optional<std::int64_t> base() const { return has_wall_ ? base_ : std::nullopt; }
-  /// Returns the time for the entry behind one of `last_time`.
+  /// Returns the time for the entry after one of `last_time`.
   [[nodiscard]] std::int64_t stamp(std::int64_t last_time, instant now) const;
   /// Returns the time that the state machine would have at an entry made now.
   [[nodiscard]] std::optional<std::int64_t> machine_time(instant now) const;

@@ -35,20 +35,20 @@ public:
   /// A reading counts for `max_age`.
   member_clocks(peer_id self, duration max_age) : self_{self}, max_age_{max_age} {}
 
-  /// This peer has read `wall` between `before` and `now`.
+  /// Records this peer's wall clock, read between `before` and `now`.
   void note_own(std::int64_t wall, instant before, instant now) {
     own_ = {wall - microseconds_at(now), wall - microseconds_at(before)};
   }
-  /// The member has read `wall` between `asked_at` and `now`. 0: its reply had no clock.
+  /// Records a member's wall clock, read between `asked_at` and `now`. `wall` is 0 if its reply had no clock.
   void note(peer_id id, std::int64_t wall, instant asked_at, instant now);
 
   [[nodiscard]] std::int64_t own() const { return own_.least; }
-  /// Returns nothing if the member has not reported a clock of late.
+  /// Returns nothing if the member has not reported a clock recently.
   [[nodiscard]] std::optional<clock_range> of(peer_id id, instant now) const;
   /// Returns the range that holds a majority's time, if a majority's clocks agree. A majority has reached `least`, and
   /// a majority has not passed `most`. If the others reply without clocks, this peer's clock is that time.
   [[nodiscard]] std::optional<clock_range> agreed(const configuration& members, instant now) const;
-  /// Returns whether every voter has replied of late.
+  /// Returns whether every voter has replied recently.
   [[nodiscard]] bool is_complete(const configuration& members, instant now) const;
 
 private:

@@ -44,13 +44,13 @@ struct fatal_error {
   std::string words;
 };
 
-/// A `membership` says that this configuration is committed. A `flush` is to come back behind what is in the mailbox.
+/// A `membership` reports a committed configuration. The actor sends a `flush` to the end of its own mailbox.
 using peer_action = std::variant<peer_message, persist, read_log, snapshot_request, applier_request, client_reply,
                                  start_replicator, stop_replicator, to_replicator, set_timer, raft_event::flush,
                                  membership, change_ended, make_promise, level_reply, effects_due, fact, fatal_error>;
 
 struct peer_output {
-  std::vector<peer_action> actions; ///< To be carried out in this order.
+  std::vector<peer_action> actions; ///< The actor executes them in this order.
   start_reply started = {};         ///< Answers `start`.
   std::string why_not = {};         ///< Answers `hand_over`.
 };
@@ -58,7 +58,7 @@ struct peer_output {
 /// Most snapshots of a state on disk omit that state. Followers are sent only the others, which are made on demand.
 struct state_copies {
   bool is_state_on_disk = false;
-  std::optional<snapshot_mark> newest = {};      ///< Of this start's snapshots with the state.
+  std::optional<snapshot_mark> newest = {};      ///< The newest snapshot since the start that includes the state.
   std::map<peer_id, fetch_entries> waiting = {}; ///< Replicators that need one.
 };
 

@@ -202,7 +202,7 @@ void peer_core::handle(const lost_request& lost) {
     peer_.emit(to_replicator{lost.about.to, lost});
 }
 
-/// A large message is under way, and replies wait behind it. The follower has this leader; no more is proven.
+/// Notes that a follower is alive while a large message delays its replies. This acknowledges no entry.
 void peer_core::note_contact(peer_id follower) {
   if (!raft_.is_leader() || !raft_.leadership()->followers().contains(follower) || !state_.history.hears(follower))
     return;
@@ -271,7 +271,7 @@ void peer_core::handle(change_asked&& asked) {
   if (const auto at_once = answer_without_leader(asked.request, state_.self, state_.leader, state_.history))
     return peer_.emit(change_ended{asked.asker, *at_once});
   asked.request.index = state_.commit;
-  // Who waits for members wants to hear soon which one lags.
+  // A caller that waits for members needs an early reply that names the lagging one.
   const bool only_waits = asked.request.what == change_request::kind::catch_up;
   const auto patience = only_waits ? state_.options.times.election_timeout_min : state_.options.client_deadline;
   changes_.add(asked.asker, std::move(asked.request), peer_.now + patience);
@@ -336,7 +336,7 @@ void peer_core::pass_on(const level_agreement::output& out) {
 
 // -- the state machine and its snapshots -----------------------------------------------------------------------------
 
-// Now and then the leader has everyone hash the state. The entry also tells its own hash of the time before.
+// The leader regularly makes all replicas hash their state. The entry also carries the leader's previous hash.
 void peer_core::handle(applied report) {
   if (report.answers)
     session_.handle(std::move(*report.answers));

@@ -24,7 +24,7 @@ struct peer_core_parts {
   bool is_state_hashed = false; ///< Its state machine has a checksum of its state.
   level_options levels = {};
   session_id session = {};
-  std::shared_ptr<const state_machine> machine = {}; ///< Tells which commands need evaluation. Null: none does.
+  std::shared_ptr<const state_machine> machine = {}; ///< Decides which commands need evaluation. Null: none does.
   bool is_state_on_disk = false;
   bool snapshots_shorten_replay = false; ///< Its store keeps snapshots, and a restart begins at the newest one.
 };
@@ -60,7 +60,7 @@ public:
     return finish_step();
   }
 
-  /// The wall clock for the next steps, in microseconds since 1970. It must have been read before `now`.
+  /// Sets the wall clock for the next steps, in microseconds since 1970. It must have been read before `now`.
   void set_wall_time(std::int64_t wall, instant before, instant now) { raft_.set_wall_time(wall, before, now); }
 
   /// Keeps only the newest MiB of the durable log in memory. The window then grows again.
@@ -169,18 +169,18 @@ private:
   std::map<peer_id, std::pair<term_number, std::uint32_t>> replicators_; ///< Each one's term and incarnation.
 
   bool is_state_hashed_;
-  hashed_place hashed_; ///< The newest hash of its own state,
-  log_index hash_due_;  ///< and when the leader asks for the next.
+  hashed_place hashed_; ///< The newest hash of this peer's state.
+  log_index hash_due_;  ///< Where the leader requests the next hash.
 
   pending_changes changes_;
   /// An asker's forwards have this number plus its count.
   std::uint64_t change_numbers_ = requests_.start_of(number_range::changes_of_members);
   instant changes_due_{};
-  std::optional<std::uint64_t> told_version_; ///< Of the committed configuration.
+  std::optional<std::uint64_t> told_version_; ///< The version of the last configuration that was emitted.
   std::uint64_t members_reported_ = 0;        ///< How often that configuration was emitted.
 
-  evaluation_report evaluation_;       ///< The newest of this group,
-  std::uint64_t evaluation_count_ = 0; ///< and how many there were.
+  evaluation_report evaluation_;       ///< The newest report of this group.
+  std::uint64_t evaluation_count_ = 0; ///< Counts those reports.
 
   level_agreement levels_;
   session_start session_start_;

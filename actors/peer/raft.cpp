@@ -24,7 +24,7 @@ void raft::handle_always(raft_event::begin) {
   phase_ = phase::active;
   peer_.began_at = peer_.now;
   peer_.timer.begin(peer_.now);
-  if (peer_.may_promise() && !TROUPE_MUTANT(votes_right_after_start)) // A promise is not durable, so it may have forgotten one.
+  if (peer_.may_promise() && !TROUPE_MUTANT(votes_right_after_start)) // A restart forgets lease promises.
     peer_.promise.make(longest_read_lease, peer_.now);
   peer_.info("event=begin term=", peer_.term(), " last=", peer_.log.last_index());
   if (peer_.vote.lost != 0)
@@ -86,11 +86,11 @@ void raft::handle(raft_event::tick event) {
     return become(is_candidate() ? std::get<role::candidate>(role_).tick() : std::get<role::follower>(role_).tick());
   if (peer_.defer_election())
     return;
-  // With a full disk it runs only each third time: as leader it could take no commands.
+  // A peer with a full disk skips two elections of three: as leader it could accept no commands.
   if ((!peer_.is_disk_full || ++deferred_elections_ % 3 == 0) && peer_.can_run())
     return become({TROUPE_MUTANT(no_pre_vote) ? next_role::candidate : next_role::pre_candidate});
   peer_.timer.restart(peer_.now);
-  peer_.set_leader(nobody); // Clients hear that there is none, until one is heard again.
+  peer_.set_leader(nobody); // Clients are refused until a leader makes contact.
 }
 
 void raft::trim_unneeded_log(log_index applied) {
@@ -144,8 +144,8 @@ void raft::handle(const request_vote& request) {
     std::get<role::candidate>(role_).note_rival(request);
 }
 
-// A peer that hears its leader gives no vote and adopts no term: a member that was cut off must not depose that leader.
-// Nor does one that has promised a read lease. A leader gives its lease up before it asks for a `transfer`.
+// A peer in contact with its leader grants no vote and adopts no term. So a returning member cannot depose that leader.
+// The same holds for a peer that has promised a read lease. A leader gives its lease up before a `transfer`.
 std::string_view raft::grant_vote(const request_vote& request) {
   const auto from = request.about.from;
   const bool would_grant =
@@ -181,7 +181,7 @@ void raft::handle(const vote_reply& reply) {
 
 // -- a leader's requests ---------------------------------------------------------------------------------------------
 
-// Whether the request gets a reply. Unless it is of an earlier term, this peer then follows its sender.
+// Returns whether the request gets a reply. Unless its term is old, this peer then follows its sender.
 bool raft::accept_leader(const envelope& about, bool is_well_formed) {
   const bool is_heard = is_well_formed && peer_.history.hears(about.from);
   if (!is_heard || (is_leader() && about.term == peer_.term())) {

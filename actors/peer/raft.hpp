@@ -10,10 +10,10 @@
 namespace troupe {
 
 /// This class holds the rules for all servers: terms, votes, and the change of roles. The roles do the rest.
-/// A handler changes state, and says what each message rests on. `finish_step` writes, and then lets messages leave.
+/// A handler changes state, and names the write that each message needs. `finish_step` writes, and releases messages.
 class raft {
 public:
-  /// It does nothing until `raft_event::begin`.
+  /// The peer does nothing until `raft_event::begin`.
   raft(peer_id self, group_id group, const recovered_members& members, const recovered_group& recovered,
        peer_options options)
       : peer_{self, group, members, recovered, std::move(options)} {}
@@ -31,23 +31,23 @@ public:
     return finish_step();
   }
 
-  /// The wall clock for the next steps. It was read between `before` and `now`.
+  /// Sets the wall clock for the next steps. It was read between `before` and `now`.
   void set_wall_time(std::int64_t wall, instant before, instant now) {
     peer_.clock.clocks.note_own(peer_.wall_time = wall, before, now);
   }
   /// See `log_clock::expect_offset`.
   void expect_time_offset() { peer_.clock.expect_offset(); }
-  /// Read leases go by the feature levels. The first call comes before `raft_event::begin`.
+  /// Sets the feature levels, which read leases depend on. The first call comes before `raft_event::begin`.
   void set_levels(const level_state& levels) { peer_.levels = levels; }
-  /// The state machine has applied the log up to `index`.
+  /// Notes that the state machine has applied the log up to `index`.
   void set_applied(log_index index, std::optional<std::int64_t> time_offset);
 
   [[nodiscard]] const raft_state& state() const { return peer_; }
   [[nodiscard]] const snapshot_receiver& receiver() const { return receiver_; }
-  /// Null unless it leads.
+  /// Returns null unless this peer leads.
   [[nodiscard]] const role::leader* leadership() const { return std::get_if<role::leader>(&role_); }
   [[nodiscard]] bool is_leader() const { return leadership() != nullptr; }
-  /// Null unless it is a candidate.
+  /// Returns null unless this peer is a candidate.
   [[nodiscard]] const role::candidate* candidacy() const { return std::get_if<role::candidate>(&role_); }
   /// Returns why it has refused the last request for a vote or pre-vote. Empty if it has granted that.
   [[nodiscard]] std::string_view last_refusal() const { return last_refusal_; }
@@ -55,7 +55,7 @@ public:
   [[nodiscard]] bool has_begun() const { return phase_ != phase::made; }
   [[nodiscard]] bool is_stopped() const { return phase_ == phase::stopped; }
   [[nodiscard]] bool is_handing_over() const { return is_leader() && leadership()->is_handing_over(); }
-  /// Whether a request of that follower, term and incarnation comes from a present replicator.
+  /// Returns whether a request of that follower, term and incarnation comes from a present replicator.
   [[nodiscard]] bool is_current(const auto& request) const {
     return is_leader() && leadership()->is_current(request.follower, request.term, request.incarnation);
   }
@@ -66,7 +66,7 @@ public:
   [[nodiscard]] std::optional<instant> confirmed_at(instant now) const {
     return std::max(is_leader() ? leadership()->confirmed_at(now) : std::nullopt, peer_.confirmed_at);
   }
-  /// When `raft_event::tick` has something to do next.
+  /// Returns when the next `raft_event::tick` is due.
   [[nodiscard]] instant next_deadline() const;
   /// Frees entries in memory that can be read back from the disk.
   void trim_log() { trim_log(peer_.options.limits.log_window_bytes); }
@@ -129,7 +129,7 @@ private:
   snapshot_receiver receiver_{peer_};
   phase phase_ = phase::made;
   unsigned deferred_elections_ = 0;            ///< In a row, while the disk is full.
-  std::pair<term_number, instant> last_heard_; ///< Of any leader. A pre-vote in between does not end its silence.
+  std::pair<term_number, instant> last_heard_; ///< The last message from any leader. A pre-vote does not reset it.
   std::string_view last_refusal_;
 };
 

@@ -64,7 +64,7 @@ struct restart_replicator {
 
 } // namespace raft_event
 
-/// Wants another to lead: `to`, or whoever can if that is `nobody`. The answer says why not, or is empty.
+/// Requests a leadership transfer to `to`; with `nobody`, to any voter. The reply is the reason for a refusal, or empty.
 struct hand_over {
   peer_id to;
 };
@@ -94,12 +94,12 @@ struct failed_read {
   refusal why = refusal::no_leader;
 };
 
-/// Its parts may be carried out in any order: a message that must wait for the disk is not in it.
+/// The actions of one step, to execute in any order. A message that must wait for the disk is not among them.
 struct raft_output {
   std::vector<peer_message> send;
   std::vector<persist> writes;
   std::vector<snapshot_piece> pieces; ///< Of a snapshot that is received, for the disk.
-  /// Leadership has ended at this commit index. The same step may commit another leader's entries behind it.
+  /// Leadership has ended at this commit index. The same step may commit another leader's entries after it.
   std::optional<log_index> leadership_ended;
   bool followers_changed = false; ///< Replicators are wanted for exactly the leader's followers, in their incarnations.
   std::optional<leader_news> news; ///< For every replicator.

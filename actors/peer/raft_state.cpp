@@ -14,11 +14,11 @@ raft_state::raft_state(peer_id self, group_id group, const recovered_members& me
   TROUPE_ASSERT(members.known.find(self) != nullptr, "a peer belongs to its own group");
   if (!recovered.snapshots.empty()) {
     const auto& [at, time, size] = snapshot.emplace(recovered.snapshots.back());
-    // The peer may have written it while the disk still owed the vote of its term. Nobody has heard of that vote.
+    // The snapshot may have become durable before the vote of its term. That vote was never sent.
     if (term() < at.term)
       vote = {at.term, nobody, vote.lost};
     history.commit(commit = at.index);
-    // A durable snapshot stands for the log, whatever that has: power may have gone between the two writes.
+    // A durable snapshot overrides the log, because power may have failed between the two writes.
     if (!log.has(at) || TROUPE_MUTANT(restart_drops_suffix)) {
       log.begin_behind(at, time);
       disk = {recovered.vote, at.index};

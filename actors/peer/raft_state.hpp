@@ -16,20 +16,20 @@
 
 namespace troupe {
 
-/// Since the peer was made.
+/// Statistics since the peer was created.
 struct peer_counters {
   std::uint64_t stale_replies_dropped = 0; ///< Of another term, phase, round or incarnation.
   std::uint64_t malformed_dropped = 0;
   std::uint64_t elections_started = 0;
   std::uint64_t leader_changes = 0;
-  duration longest_leader_silence{}; ///< Between two messages of the leader last heard, in its term.
+  duration longest_leader_silence{}; ///< Between two messages of the latest leader, in its term.
   duration longest_pause{};          ///< By how much the peer's own timer was late.
   std::int64_t time_set_back = 0;    ///< The microseconds that this peer has asked for as leader.
   std::uint64_t lease_reads = 0;     ///< Batches of reads that it has confirmed without a round.
 };
 
 enum class election_cause : std::uint8_t {
-  silence, ///< No leader was heard for an election timeout.
+  silence, ///< No leader made contact for an election timeout.
   death,   ///< The leader's process has ended (leader_watch.hpp).
   handover ///< The leader has asked for it (thesis 3.10).
 };
@@ -47,21 +47,21 @@ struct raft_state {
   [[nodiscard]] term_number term() const { return vote.current_term; }
   [[nodiscard]] const configuration& members() const { return history.ids(); }
   [[nodiscard]] envelope to(peer_id receiver) const { return {group, self, receiver, term()}; }
-  /// Not while its log may lack what it has acknowledged (`hard_state::lost`).
+  /// Returns false while the log may lack entries that this peer has acknowledged (`hard_state::lost`).
   [[nodiscard]] bool can_vote() const { return vote.lost == 0 || TROUPE_MUTANT(votes_after_log_loss); }
   [[nodiscard]] instant disk_stalls_at() const { return disk.stalls_at(options.times.election_timeout_min); }
-  /// A peer whose disk hangs could not record its own vote.
+  /// Returns whether this peer may start an election. A peer whose disk hangs could not record its own vote.
   [[nodiscard]] bool can_run() const { return history.may_run(self) && can_vote() && now < disk_stalls_at(); }
-  /// Returns whether it may promise a read lease. Only a node that will wait after each of its starts may.
+  /// Returns whether this peer may promise a read lease. It must be certain to wait out that lease after a restart.
   [[nodiscard]] bool may_promise() const { return has_feature(levels.own.promised, feature::read_leases); }
-  /// Returns from when it may stand for election, unless its leader asks for that.
+  /// Returns from when this peer may start an election, unless its leader asks for one.
   [[nodiscard]] instant may_stand_at() const {
     return std::max(TROUPE_MUTANT(campaigns_despite_promise) ? instant{} : promise.until(), deferred_until);
   }
   /// An election is due. Returns true, and defers it briefly, if this replica could not serve at once.
   [[nodiscard]] bool defer_election();
 
-  /// A refusal so far. It names the request, so that the leader knows what it proves.
+  /// Returns a reply that refuses `request`, for the caller to amend. It names the request that it answers.
   template <class Reply>
   [[nodiscard]] Reply reply_to(const auto& request) const {
     Reply reply;
@@ -75,14 +75,14 @@ struct raft_state {
 
   /// Returns this peer's clocks, for a reply.
   [[nodiscard]] follower_times times() const;
-  /// The commit index covers all that was committed before `at`.
+  /// Notes that the commit index covers all that was committed before `at`.
   void confirm(instant at) { confirmed_at = std::max(confirmed_at.value_or(at), at); }
   /// Likewise for a stamp that a leader has derived from `times`. It may stem from an earlier start.
   void confirm(std::uint64_t stamp);
 
   void append(const entry_batch& batch);
   void cut(log_index from);
-  /// The commit index never goes back.
+  /// Raises the commit index. It never falls.
   void set_commit(log_index index);
   void set_leader(peer_id id);
   void note_snapshot(const snapshot_mark& durable);
@@ -105,7 +105,7 @@ struct raft_state {
   lease_promise promise;
   level_state levels;
   std::uint64_t vote_round;
-  std::optional<instant> up_to_date_at; ///< When it last heard a leader, and had all that this one had committed.
+  std::optional<instant> up_to_date_at; ///< When this peer last had all that its leader had committed.
   std::optional<instant> confirmed_at;  ///< See `confirm`. Stale reads go by it.
   std::uint64_t stamp_salt = vote_round;
   instant began_at{};
@@ -114,9 +114,9 @@ struct raft_state {
   instant deferred_until = instant::min(); ///< See `defer_election`.
   peer_counters counters;
 
-  instant now{};              ///< Of the present step,
-  std::int64_t wall_time = 0; ///< its wall clock if there is one,
-  raft_output out;            ///< and what it has decided so far.
+  instant now{};              ///< The time of the present step.
+  std::int64_t wall_time = 0; ///< The step's wall clock, if there is one.
+  raft_output out;            ///< The step's output so far.
 };
 
 } // namespace troupe

@@ -10,8 +10,10 @@ namespace troupe {
 
 /// The time for which a leader answers reads without a round. All its instants are of `peer_options::lease_clock`.
 ///
-/// A lease is requested with a read round. It counts from when that round was opened, which is before any request
-/// carried it, and so before any follower's promise began.
+/// A lease is requested with a read round. It counts from the opening of that round, before any follower's promise.
+///
+/// For example, the leader opens a round at 0 ms, and asks for 400 ms. A follower receives it at 30 ms, and refuses
+/// votes until 430 ms. The leader uses the lease only until 300 ms: the last quarter is the margin for clock drift.
 class read_lease {
 public:
   /// A `length` of zero turns leases off.
@@ -26,13 +28,13 @@ public:
   [[nodiscard]] bool is_granted_by(duration promised) const { return is_enabled() && promised >= length_; }
   [[nodiscard]] bool awaits_promises() const { return !requested_.empty(); }
 
-  /// `round` is opened at `now`, and asks for a lease.
+  /// Notes that `round` opens at `now`, and requests a lease.
   void request(std::uint64_t round, instant now);
-  /// A quorum of voters has promised in `round` or later.
+  /// Extends the lease, after a quorum of voters has promised in `round` or later.
   void grant(std::uint64_t round);
   /// Ends the lease. Promises for the rounds so far count no more.
   void release();
-  /// Likewise, and takes no lease again.
+  /// Ends the lease, and prevents all later ones.
   void disable();
 
 private:

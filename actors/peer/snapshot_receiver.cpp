@@ -71,7 +71,7 @@ void snapshot_receiver::give_up() {
     answer(*over->unanswered, 0);
 }
 
-// The entries behind the snapshot stay if they continue it. Otherwise the whole log goes (Figure 13).
+// The entries after the snapshot stay if they continue it. Otherwise the whole log goes (Figure 13).
 void snapshot_receiver::install(const transfer& done) {
   const auto& [at, time, size_bytes] = done.what;
   peer_.note_snapshot(done.what);

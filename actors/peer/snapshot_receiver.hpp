@@ -12,7 +12,7 @@ class snapshot_receiver {
 public:
   explicit snapshot_receiver(raft_state& peer) : peer_{peer} {}
 
-  /// Of the present leader.
+  /// Stores a piece from the present leader.
   void handle(const install_snapshot& piece);
   void handle(const piece_stored& report);
   void handle(const reception_failed& report);
@@ -21,11 +21,11 @@ public:
   /// With `match`, the reply says that the snapshot is installed.
   void answer(const install_snapshot& piece, std::uint64_t received_bytes, std::optional<log_index> match = {},
               rests_on what = rests_on::term_and_vote());
-  /// Returns whether the disk had no room for a snapshot that the peer still needs.
+  /// Returns whether the disk had no space for a snapshot that the peer still needs.
   [[nodiscard]] bool lacks_room() const { return peer_.commit < shortage_.index; }
 
 private:
-  /// The last snapshot that found no room.
+  /// The last snapshot that found no disk space.
   struct shortage {
     log_index index;
     duration pause{};
@@ -36,7 +36,7 @@ private:
     peer_id from;
     snapshot_mark what;
     std::uint64_t stored_bytes = 0;
-    std::uint64_t handed_bytes = 0; ///< To the disk.
+    std::uint64_t handed_bytes = 0; ///< The bytes sent to the disk so far.
     std::string head = {};          ///< The pieces that hold the head, which names the members.
     bool is_finishing = false;
     std::optional<install_snapshot> unanswered = {};

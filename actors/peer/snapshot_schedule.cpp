@@ -135,7 +135,7 @@ snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& 
   const auto plan = plan_compaction();
   if (!plan)
     return {};
-  // Old snapshots go also where the log stays. Its first entry must go then, so that the log's start can say so.
+  // Old snapshots are deleted even if the log is kept. Only a new log start records that, so one entry is compacted.
   const auto base = peer_.state.log.base().index;
   planned_ = *plan;
   planned_.up_to = std::max({plan->up_to, base, log_index{1}});
@@ -211,7 +211,7 @@ void snapshot_schedule::handle(const snapshot_reply& reply) {
     peer_.log(fact::weight::info, "event=snapshot_sent index=", reply.at.index, " follower=", reply.about.from);
 }
 
-/// A follower counts while it answers, until it has an entry behind the snapshot.
+/// Returns the oldest snapshot that a follower needs. It counts while it replies, until it has a later entry.
 std::optional<log_index> snapshot_schedule::oldest_being_sent() {
   const auto* leading = peer_.core.leadership();
   std::optional<log_index> oldest;

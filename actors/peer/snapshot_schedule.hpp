@@ -1,5 +1,5 @@
 /// \file
-/// When a peer takes a snapshot, and how much of the log may go then (paper §7).
+/// Decides when a peer takes a snapshot, and how far it then compacts the log (paper §7).
 #pragma once
 
 #include "actors/peer/peer_context.hpp"
@@ -32,7 +32,7 @@ public:
   /// A leader's snapshot replaces all older ones.
   void note_installed(const snapshot_mark& what);
 
-  /// Returns whether the disk had no room for a snapshot that is still due.
+  /// Returns whether the disk had no space for a snapshot that is still due.
   [[nodiscard]] bool lacks_room() const { return pause_for_room_ != duration{}; }
 
   /// Returns when the next no-op is due; `instant::max()` if none is.
@@ -71,12 +71,12 @@ private:
   std::size_t viewed_bytes_ = 0; ///< Of `since_`: what the snapshot that is being written stands for, or a little more.
   duration viewed_overtime_{};
   bool is_busy_ = false;
-  bool omits_state_ = false; ///< The snapshot that is being written.
+  bool omits_state_ = false; ///< The snapshot that is being written omits the state.
   /// The state's highest size since it last shrank. The newest snapshot stands for the time before this start.
   std::uint64_t peak_bytes_ = known_.empty() ? 0 : known_.back().size_bytes;
   std::optional<log_index> shrunk_at_; ///< Set until enough snapshots of the shrunk state are written.
   instant no_op_due_ = instant::max();
-  duration no_op_pause_{}; ///< Behind the one that is due.
+  duration no_op_pause_{}; ///< The pause after the no-op that is due.
   forgetting planned_;
   std::optional<take_snapshot> offered_;
   bool has_ample_space_ = false;

@@ -10,11 +10,11 @@ namespace troupe {
 
 /// What a leader knows of one follower's clocks.
 struct follower_clock {
-  std::uint64_t stamp = 0; ///< Of its newest reply (`follower_times`),
-  instant stamp_read_at{}; ///< and when the leader read that.
+  std::uint64_t stamp = 0; ///< The stamp in its newest reply (`follower_times`).
+  instant stamp_read_at{}; ///< When the leader read that stamp.
   std::int64_t error = 0;  ///< Of its wall clock: see `log_clock::error_of`.
 
-  /// Returns what the next requests to it carry, but for the log time. See `leader::confirmed_at`.
+  /// Returns the times for the next requests to this follower, without log time. See `leader::confirmed_at`.
   [[nodiscard]] leader_times times(std::optional<instant> confirmed_at) const;
 };
 

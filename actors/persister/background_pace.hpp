@@ -14,9 +14,9 @@ namespace troupe {
 /// Spreads background work while the log is in light use. No pause is longer than 50 ms.
 class background_pace {
 public:
-  /// Work goes on for so long before it pauses.
+  /// How long work runs before it pauses.
   static constexpr duration short_turn = std::chrono::microseconds{250};
-  /// Work that need not pause asks again after so long.
+  /// How long work runs before it asks again, if it need not pause.
   static constexpr duration long_turn = std::chrono::milliseconds{100};
 
   /// What the work does next.
@@ -25,7 +25,7 @@ public:
     duration lasts{}; ///< Otherwise it may go on for so long.
   };
 
-  /// A group commit with so many bytes of entries has ended.
+  /// Records a finished group commit with `bytes` of entries.
   void note_commit(std::size_t bytes, instant now) {
     excess_bytes_ = std::min(excess_at(now) + static_cast<double>(bytes), most_excess_bytes);
     committed_at_ = now;
@@ -44,7 +44,7 @@ public:
 private:
   static constexpr int pause_ratio = 5;
   static constexpr duration longest_pause = std::chrono::milliseconds{10};
-  /// Work that is older has half of the time at least, so a large snapshot ends in bounded time.
+  /// Work older than this gets at least half of the time, so a large snapshot ends in bounded time.
   static constexpr duration old_after = std::chrono::seconds{4};
   static constexpr duration longest_old_pause = std::chrono::milliseconds{20};
   static constexpr duration idle_after = std::chrono::milliseconds{100};

@@ -236,7 +236,7 @@ void coordinator::handle(const event::batch_refused& reply) {
   wants_flush_ = true;
 }
 
-// A resend would only bring the same answer again, so the lanes pause while pieces come.
+// A resend would only bring the same answer again, so the group sessions pause while pieces come.
 void coordinator::handle(const event::answer_piece& piece) {
   auto& own = delays_[piece.group];
   const auto silence = now_ - std::exchange(own.piece_at, now_);

@@ -37,7 +37,7 @@ struct holdings_applied {
   group_id group;
   holdings held;
 };
-/// Of this node's replica of any group, 0 included. `term` is 0 unless it leads.
+/// This node's replica of a group, 0 included, has a new role. `term` is 0 unless it leads.
 struct role_changed {
   group_id group;
   term_number term;
@@ -81,7 +81,7 @@ struct batch_refused {
   std::uint32_t offset;
   refusal why;
 };
-/// One operation of a thread's.
+/// An operation that a thread of the embedding program has submitted.
 struct called {
   operation_tag tag;
   shard_id shard;
@@ -105,7 +105,7 @@ struct stop {};
 
 class coordinator {
 public:
-  /// For this node's replica, whoever leads.
+  /// A query for this node's replica, whether or not it leads.
   struct local_query {
     group_id group;
     operation_tag tag;
@@ -145,7 +145,7 @@ public:
   [[nodiscard]] std::uint64_t first_relayed_number() const;
   /// See `relay_routes::relay_for_operations`.
   [[nodiscard]] peer_id relay_to(peer_id node) const { return relays_.relay_for_operations(node); }
-  /// Such a group's replica is to receive nothing from other nodes.
+  /// Returns whether the group is given up. Its replica must then receive nothing from other nodes.
   [[nodiscard]] bool is_given_up(group_id group) const { return map_->is_given_up(group); }
   [[nodiscard]] const membership& roster() const { return roster_; }
   /// Returns group 0's state, with the disk and lease reads of all replicas. Theirs are up to a second old.

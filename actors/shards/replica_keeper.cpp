@@ -201,7 +201,7 @@ private:
     match_replicas();
   }
 
-  /// A full disk is a state. Any other failure ends the node.
+  /// Runs `work`. A full disk only delays it. Any other failure ends the node.
   void guarded(const auto& work) {
     try {
       work();
@@ -240,7 +240,7 @@ void start_replicas(caf::actor_system& system, const shard_node_parts& parts,
   const keeper_parts made_of{parts, directory, shard_actor};
   keeper = parts.where.archivist == placement::detached ? system.spawn<replica_keeper, caf::detached>(made_of)
                                                         : system.spawn<replica_keeper>(made_of);
-  // The keeper touches the directory only behind its first map, and group 0 has not begun.
+  // The keeper touches the directory only after its first map, and group 0 has not begun.
   for (const auto& [group, members] : directory->list().replicas)
     caf::anon_send(keeper, make_replica(system, made_of, keeper, group, directory->open(group)));
 }

@@ -36,7 +36,7 @@ struct build_shard {
 }
 
 /// Spawns the keeper into `keeper`, and then recovers the listed replicas on the caller's thread.
-/// The keeper takes `event::map_applied`. After `stop_peer` it ends behind its last peer.
+/// The keeper takes `event::map_applied`. After `stop_peer` it ends after its last peer.
 void start_replicas(caf::actor_system& system, const shard_node_parts& parts,
                     const std::shared_ptr<replica_directory>& directory, const caf::actor& shard_actor,
                     caf::actor& keeper);

@@ -153,8 +153,7 @@ private:
     deliver(std::move(request));
   }
 
-  /// A link makes up a message while a large one comes in. The other groups' heartbeats and replies wait behind it,
-  /// too.
+  /// A link generates a heartbeat while a large message arrives. The other groups need one too, since theirs wait.
   void keep_alive(envelope about) {
     const auto large = about.group;
     const auto notify = [&](group_id group) {
@@ -367,7 +366,7 @@ private:
     const auto resume = [this, one, needed](std::optional<outcome> refused) {
       if (refused)
         return one.then->tell(*std::move(refused));
-      core_.raise_level(gate_.in_force()); // The peer's news of it may come behind its reply.
+      core_.raise_level(gate_.in_force()); // The peer's report of it may come after its reply.
       route(one, needed);
     };
     execute_gate(this, root_, gate_, gate_.step({needed, nullptr, one.content.size(), resume}));

@@ -30,17 +30,17 @@ struct setup {
   std::shared_ptr<shard_factory> factory;
   gather_limits gather = {};
   move_limits moves = {};
-  std::size_t part_bytes = std::size_t{1} << 20; ///< Of a shard on its way.
+  std::size_t part_bytes = std::size_t{1} << 20; ///< The size of each part of a moving shard.
 };
 
 using shard_client = caf::typed_actor<caf::reacts_to<shard_outcomes>, caf::reacts_to<shard_news>>;
 
-/// `client` receives all news, and the outcomes of each `shard_batch`. There is one such client.
+/// `client` receives all updates, and the outcomes of each `shard_batch`. There is one such client.
 struct serve_client {
   shard_client client;
 };
 
-/// One operation of a thread's.
+/// An operation that a thread of the embedding program has submitted.
 struct shard_call {
   shard_id shard = 0;
   operation what = operation::command;
@@ -52,7 +52,7 @@ struct shard_call {
 struct hand_over_groups {};
 
 /// The shard actor, as the node's program sees it. It adds the data groups to `ask_state`, and refuses a
-/// `change_request` that would put shards at risk. A subscriber receives the news of group 0.
+/// `change_request` that would put shards at risk. A subscriber receives the updates of group 0.
 using shard_handle =
     node_actor::extend<caf::reacts_to<shard_batch>, caf::reacts_to<serve_client>, caf::reacts_to<shard_call>,
                        caf::reacts_to<command_list>, caf::reacts_to<shard_notice>, caf::reacts_to<room_changed>,

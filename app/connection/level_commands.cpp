@@ -55,7 +55,7 @@ constexpr commands::command level_rows[] = {
 
 const command_group level_commands{"server", level_rows};
 
-// Behind the node's promise, the way back is closed already. The level then only lags.
+// After the node's promise, no downgrade is possible anyway. The level then only lags.
 dispatch_result require_level(const connection_call& c, feature_level level) {
   if (!has_feature(level, feature::level_entries))
     return c.abort(level_error(c.row));

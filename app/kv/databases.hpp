@@ -82,7 +82,7 @@ public:
   /// Unless the key was in the `watch_table` all the while, it may say so for no reason.
   [[nodiscard]] bool has_changed(unsigned number, std::string_view key, std::uint64_t since);
 
-  /// Counts a read that another replica or the tip has answered.
+  /// Counts a read that another replica or the speculative state has answered.
   void note_use(read_sample of);
 
   void swap(unsigned one, unsigned other);

@@ -27,7 +27,7 @@ void store_upkeep::receive(const operation_outcome& ended) {
     if (own.submitted_mark == mark)
       own.submitted_mark.reset();
     own.is_doubtful = own.is_doubtful || ended.refused;
-    // Group 0's mark comes from the replica, which may have applied a later one.
+    // Group 0's flag comes from the replica, which may have applied a later one.
     note_mark(ended.store, ended.refused || ended.store == root_store ? own.is_marked : mark);
   } else if (ended.tag.client == own_departure && ended.refused) {
     if (refused_.empty())

@@ -20,7 +20,7 @@ namespace troupe::resp {
 /// There are three such entries:
 ///
 /// * `tick`, by the store's leader. Only an entry can expire keys or put held elements back, and no client may write.
-/// * `memory`, by the store's leader. By its limits or its mark, every replica refuses the same commands.
+/// * `memory`, by the store's leader. By its limits or its OOM flag, every replica refuses the same commands.
 /// * The end of a departed client's blocking commands, by that client's node.
 class store_upkeep {
 public:
@@ -33,12 +33,12 @@ public:
   /// A shard's new leader doubts it.
   void set_leading(store_id store, bool leads);
   [[nodiscard]] bool leads(store_id store) { return record_of(store).leads; }
-  /// The node does not know the store's mark and its next deadline. The next `set_full` finds out.
+  /// The node does not know the store's OOM flag and its next deadline. The next `set_full` finds out.
   void doubt(store_id store) { record_of(store).is_doubtful = true; }
 
-  /// Marks the store, if this node leads it and the mark differs.
+  /// Logs the store's OOM flag, if this node leads the store and the flag differs.
   void set_full(store_id store, bool is_full);
-  /// This node's replica has applied that mark.
+  /// Called when this node's replica has applied an OOM flag.
   void note_mark(store_id store, bool is_full);
   /// Submits a `memory` entry with limits. Its sender finds out by itself whether it was lost.
   void submit_limits(store_id store, std::string_view entry) { submit(store, {}, entry); }

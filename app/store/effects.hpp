@@ -3,10 +3,10 @@
 /// See docs/decisions/0024-scripts.md. All parts are arguments of kv/command.hpp:
 ///
 ///     opcode::request | user | wishes (script_report.hpp) | an entry
-///     opcode::effects | guard | denial | wrapper | { step }
+///     opcode::effects | precondition | denial | wrapper | { step }
 ///
 /// A request's entry is of opcode::call, opcode::exec or opcode::once.
-/// The guard is the state hash and the time that the request met, as two u64. It is empty if the request was aborted.
+/// The precondition is the state hash and the time that the request met, as two u64. An aborted request has none.
 /// The wrapper is the request's entry, unless that is a single call. Replicas execute it, and take each script's
 /// effects from the steps. A step is one letter and its content:
 ///
@@ -61,7 +61,7 @@ struct script_denial {
 /// Returns the denial that begins an answer, for ACL LOG, and removes it from `answer`.
 [[nodiscard]] std::optional<script_denial> take_denial(std::string_view& answer);
 
-/// Returns whether the answer says that effects were refused for their guard.
+/// Returns whether the answer says that effects were refused for their precondition.
 [[nodiscard]] bool is_failed_guard(std::string_view answer);
 
 /// Ends a request early. None of its changes counts, and the client gets this error.

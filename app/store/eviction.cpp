@@ -251,7 +251,7 @@ bool can_make_room(const kv::databases& all, const memory_account& account, bool
   return is_shard && account.room() + account.limits.overdraft > 0;
 }
 
-// The index is no seed: a script whose effects travel in pieces has a lower one at the tip.
+// The index is no seed: a script whose effects travel in pieces has a lower one at the speculative state.
 void evict_for_entry(kv::databases& all, const memory_limits& limits, std::uint64_t bytes, bool spares_written) {
   constexpr std::uint64_t most_draws = 65'536;
   constexpr std::uint64_t most_spared = 16;

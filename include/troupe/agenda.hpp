@@ -1,5 +1,5 @@
 /// \file
-/// Effects and timers: what a state machine wants done outside, and later. docs/embedding.md explains both.
+/// A state machine's effects, which are messages to the outside, and its timers. docs/embedding.md explains both.
 #pragma once
 
 #include "troupe/monitors.hpp"
@@ -70,7 +70,7 @@ public:
   void acknowledge(std::uint64_t id);
   [[nodiscard]] std::size_t effect_bytes() const { return effect_bytes_; }
 
-  /// Returns bytes that are never empty.
+  /// Returns the agenda as bytes, which are never empty.
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] static std::optional<agenda> decode(std::string_view bytes);
   /// Returns 0 until it has a timer, a monitor or a first effect. So adding an agenda changes no state hash.

@@ -49,8 +49,8 @@ public:
   ///  - `REPLYLOST`: it ran, but its reply was too large to keep for a retry.
   ///  - Any other error is the command's own, or means that it did not run.
   ///
-  /// Needs feature level 2. **The first write raises an upgraded cluster to it**, which ends the way back to older
-  /// releases. If a member prevents that, the write does not run, and its `ERR` names the member.
+  /// Needs feature level 2. **The first write raises an upgraded cluster to it**, which rules out a downgrade.
+  /// If a member prevents that, the write does not run, and its `ERR` names the member.
   /// This machine's clock must be within five minutes of the cluster's.
   [[nodiscard]] resp_reply write(const std::vector<std::string>& command, duration timeout = std::chrono::seconds{10});
 

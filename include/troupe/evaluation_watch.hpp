@@ -21,7 +21,7 @@ public:
     replace(state::idle, state::running);
     pulse();
   }
-  /// Says what that work is. All nodes receive the label ten times a second, so keep it to a few KiB.
+  /// Describes the present work. All nodes receive the label ten times a second, so keep it to a few KiB.
   void set_label(std::string label) {
     const std::lock_guard lock{label_mutex_};
     label_ = std::move(label);
@@ -34,7 +34,7 @@ public:
   }
   /// Shows that the work goes on. The leader gives up if two seconds pass without another `pulse`, `rest` or `end`.
   void pulse() { progress_.store(++pulses_, std::memory_order_relaxed); }
-  /// What follows ends by itself. It may take any time, until the next `pulse`.
+  /// Suspends the timeout until the next `pulse`. Call it before work that is certain to end.
   void rest() { progress_.store(0, std::memory_order_relaxed); }
   /// Returns whether the work is to stop at once.
   [[nodiscard]] bool is_killed() const { return state_.load(std::memory_order_relaxed) == state::killed; }
@@ -43,7 +43,7 @@ public:
 
   /// Returns whether `kill` would succeed.
   [[nodiscard]] bool is_running() const { return state_.load(std::memory_order_relaxed) == state::running; }
-  /// Returns false, and does nothing, outside `begin` and `end`.
+  /// Kills the present work. Returns false, and does nothing, outside `begin` and `end`.
   [[nodiscard]] bool kill() { return replace(state::running, state::killed); }
   /// Kills the present work, and all that begins later.
   void abandon() { state_.store(state::killed, std::memory_order_relaxed); }

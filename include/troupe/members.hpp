@@ -11,9 +11,9 @@
 namespace troupe {
 
 enum class member_role : std::uint8_t {
-  invited,     ///< Its ticket is not used yet. It gets nothing.
-  catching_up, ///< It gets the log, and becomes a voter by itself.
-  learner,     ///< It gets the log, and has no vote until it is promoted.
+  invited,     ///< The member has not used its ticket yet, and receives nothing.
+  catching_up, ///< The member receives the log, and becomes a voter by itself.
+  learner,     ///< The member receives the log, and has no vote until it is promoted.
   voter,
   leaving, ///< A voter whose removal has begun.
 };
@@ -29,10 +29,10 @@ struct member_info {
 struct member_change {
   enum class kind : std::uint8_t {
     add,     ///< Invites `id` at `address`. For an id that is invited already, the new ticket replaces the old.
-    remove,  ///< Its disk never returns.
+    remove,  ///< Removes `id`. Its disk can never rejoin.
     promote, ///< Makes a learner a voter.
     replace, ///< Removes the disk of `id`, and then invites `id` again. Without `address`, at the old one.
-    move,    ///< Gives it another `address`.
+    move,    ///< Gives `id` another `address`.
   };
 
   kind what = kind::add;

@@ -10,7 +10,7 @@
 #include <type_traits>
 #include <utility>
 
-/// Stands in a struct, after its members. The list never changes.
+/// Put this in a struct, after its members. The list must never change.
 #define TROUPE_RELEASED_FIELDS(...)                                                                                    \
   using released_fields = decltype(std::tie(__VA_ARGS__));                                                             \
   template <std::size_t I>                                                                                             \
@@ -22,7 +22,7 @@
     return std::get<I>(std::tie(__VA_ARGS__));                                                                         \
   }
 
-/// Stands after that struct, outside any namespace.
+/// Put this after that struct, outside any namespace.
 #define TROUPE_BIND_RELEASED_FIELDS(type)                                                                              \
   template <>                                                                                                          \
   struct std::tuple_size<troupe::type> : std::tuple_size<troupe::type::released_fields> {};                            \

@@ -15,7 +15,7 @@
 
 namespace troupe {
 
-/// Counts from 0.
+/// Identifies a shard. Shards count from 0.
 using shard_id = std::uint32_t;
 
 /// Stands for no data group. Group 0 holds the controller, and never a shard.
@@ -31,7 +31,7 @@ struct group_member {
 
 /// Marks a group that has lost its majority, and was given up. It never serves again, and its shards move away.
 struct group_repair {
-  peer_id survivor;                    ///< The member whose copies they take. `nobody` if there is none.
+  peer_id survivor;                    ///< The member whose copies of the shards are used, or `nobody`.
   std::vector<group_member> lost = {}; ///< The members that are removed from the cluster first.
   std::set<shard_id> may_hold = {};    ///< Shards that were on their way here from another such group.
   std::set<shard_id> emptied = {};     ///< Shards of which no copy was found. They begin empty.
@@ -69,8 +69,8 @@ using zone_names = std::map<peer_id, std::string>;
 /// What later placements must remember. It is empty below feature level 3.
 struct placement_notes {
   zone_names zones = {};
-  std::set<shard_id> pinned = {}; ///< They were moved by hand, and stay unless they alone make a group too large.
-  std::set<peer_id> absent = {};  ///< Their shards were repaired without them. They get shards again when they return.
+  std::set<shard_id> pinned = {}; ///< Shards moved by hand. They stay unless they alone make a group too large.
+  std::set<peer_id> absent = {};  ///< Nodes whose shards were re-replicated. They get shards again on return.
   friend bool operator==(const placement_notes&, const placement_notes&) = default;
 };
 
@@ -81,7 +81,7 @@ struct shard_map {
   std::vector<group_id> owners; ///< By shard. A shard has its old owner until its move has ended.
   std::map<shard_id, shard_move> moves;
   group_id last_group;         ///< The highest id that was ever issued. Ids are never reused.
-  std::uint64_t last_move = 0; ///< The same for moves.
+  std::uint64_t last_move = 0; ///< The highest number of any move so far.
   std::uint32_t replicas = 0;  ///< The members of each group that a rebalance creates. 0 before the first.
   placement_notes notes = {};
 
@@ -126,7 +126,7 @@ struct shard_result {
   /// `done`: the change is committed, and the shards begin to move.
   change_result::kind what = change_result::kind::not_done;
   std::string why = {};                  ///< For the operator, unless it is done.
-  shard_map map = {};                    ///< If it is done.
+  shard_map map = {};                    ///< Set if the change is done.
   std::vector<std::uint64_t> bytes = {}; ///< Of a dry run: each shard's last reported size.
 
   TROUPE_RELEASED_FIELDS(what, why, map)

@@ -33,12 +33,12 @@ public:
   virtual void prefetch(std::span<const upcoming> /*next*/) const {}
 
   /// Returns whether a command only reads, and may be submitted again in place of a lost reply. It then takes effect
-  /// behind later commands of its node. Must depend on `content` alone. From feature level 3 on, no group keeps its
+  /// after later commands of its node. Must depend on `content` alone. From feature level 3 on, no group keeps its
   /// reply, and only the leader gets it with `command::is_awaited`. Every replica awaits all other commands.
   [[nodiscard]] virtual bool is_repeatable(std::string_view /*content*/) const { return false; }
 
   /// These two take the place of `state_machine`'s for all shards. The first also holds for the node's own machine.
-  /// Behind the cluster's switch, a shard switches ahead of its next command, or of a query that needs the version.
+  /// After the cluster's switch, a shard switches ahead of its next command, or of a query that needs the version.
   [[nodiscard]] virtual program_version highest_program_version() const { return 1; }
   [[nodiscard]] virtual program_version needed_program_version(std::string_view /*content*/) const { return 1; }
 };
@@ -46,7 +46,7 @@ public:
 inline constexpr std::uint32_t most_shards = 4096;
 inline constexpr std::size_t longest_zone_name = 63;
 
-/// The same on all nodes of a cluster, but for `zone`.
+/// These options must be equal on all nodes of a cluster, except for `zone`.
 struct shard_options {
   /// From 1 to `most_shards`. It is fixed at founding, and a node with another number is refused.
   std::uint32_t shards = 256;

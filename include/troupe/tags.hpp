@@ -103,7 +103,7 @@ namespace typed_parts {
 template <class... As, class... Bs>
 tags<As..., Bs...> joined(tags<As...>, tags<Bs...>);
 
-/// Is true, or does not compile.
+/// Checks a list of tags. A bad list does not compile.
 template <class List>
 constexpr bool check_tags() {
   static_assert(!List::has_doubled_name(), "troupe: two message types have the same tag");

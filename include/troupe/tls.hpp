@@ -16,7 +16,7 @@ enum class tls_mode {
 
 /// Paths of PEM files.
 struct tls_files {
-  /// The own certificate, then any intermediate ones. A node's has the URI `troupe://CLUSTER/node/ID` among its names.
+  /// This end's certificate, then any intermediate ones. A node's has the URI `troupe://CLUSTER/node/ID` as a name.
   std::string certificate = {};
   /// Its private key, without a passphrase. A file that others can read is refused.
   std::string key = {};

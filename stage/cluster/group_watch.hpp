@@ -38,7 +38,7 @@ public:
   /// Watches a node that is no founder.
   void add_spare(peer_id id);
 
-  /// A message leaves its sender, as that has made it.
+  /// Called when a node sends a message, before it is encoded.
   void leaves(const peer_message& message);
   /// It has passed the codec.
   void is_sent(const peer_message& message);

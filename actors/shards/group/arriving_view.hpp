@@ -24,7 +24,7 @@ public:
   void add(std::string piece);
   /// Takes a twin, unless there is one.
   void compare_with(std::shared_ptr<state_machine> twin);
-  /// The view is whole. Returns the twin if it has exactly that view; otherwise null, and `pieces` has all bytes.
+  /// Called once the view is whole. Returns the twin if its view is equal; otherwise null, and `pieces` has all bytes.
   [[nodiscard]] std::shared_ptr<state_machine> finish();
 
   [[nodiscard]] bool empty() const { return equal_bytes_ == 0 && pieces_.empty(); }

@@ -14,9 +14,9 @@ namespace troupe::sharding {
 
 namespace {
 
-/// Format 2 has a level behind each shard's record, and ends with the time offset.
+/// Format 2 has a level after each shard's record, and ends with the time offset.
 /// A host writes it only once a shard has been above level 2.
-/// Format 3 has the group's memory account behind these.
+/// Format 3 has the group's memory account after these.
 enum class host_format : std::uint64_t { without_levels = 1, with_levels = 2, with_account = 3 };
 
 constexpr std::size_t most_prefetched = 32;
@@ -115,7 +115,8 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
   return applied;
 }
 
-// The epoch is checked behind the duplicate check. So a retry gets its reply also after the shard has left.
+// The duplicate check precedes the epoch check. For example, command 5 runs, its reply is lost, and the shard moves.
+// The retry of 5 must get the stored reply. After `wrong_epoch`, the router would run it again in the new group.
 [[gnu::flatten]] void host::apply(const command& entry, answer_list& answers) {
   number_reader in{entry.content};
   const auto header = take_header(in);

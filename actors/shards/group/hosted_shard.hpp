@@ -28,7 +28,7 @@ struct shard_surroundings {
   std::shared_ptr<lent_copies> borrowed = {}; ///< What the node's other replicas have offered.
 };
 
-/// A step of a lower move is refused, and a repeated step changes nothing.
+/// Applies a shard's commands and move steps. It refuses a step of an earlier move, and ignores a repeated step.
 class hosted_shard {
 public:
   hosted_shard(const shard_surroundings& around, shard_id id) : around_{&around}, id_{id} {}
@@ -63,7 +63,7 @@ public:
   /// Sets the machine's time back to `time` if it is ahead by over 500 ms. Returns false if that needs another call.
   [[nodiscard]] bool set_time_back(std::int64_t time);
 
-  /// With `is_exporter`, this replica is the one that takes the view.
+  /// Applies one step of a move. With `is_exporter`, this replica is the one that takes the view.
   void step(operation_kind kind, const move_step& asked, bool is_exporter);
   /// Returns whether `add_part` needs a copy that another thread has not delivered yet.
   [[nodiscard]] bool awaits_copy(const move_step& part) const;

@@ -15,11 +15,11 @@ class readiness {
 public:
   void step(const peer_state& replica, const timing& times);
 
-  /// Returns whether it could serve at once as leader: it follows a leader, and has applied nearly all.
+  /// Returns whether the replica could serve at once as leader: it follows a leader, and has applied nearly all.
   [[nodiscard]] bool can_serve() const { return can_serve_; }
-  /// Returns whether it can serve, and its syncs are quick.
+  /// Returns whether the replica can serve, and its syncs are quick.
   [[nodiscard]] bool should_lead() const { return can_serve_ && has_quick_syncs_; }
-  /// Returns whether it has not caught up since it was opened, and is over a second behind.
+  /// Returns whether the replica has not caught up since it was opened, and lags by over a second.
   [[nodiscard]] bool is_replaying() const { return is_replaying_; }
 
 private:

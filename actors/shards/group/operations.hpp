@@ -113,7 +113,7 @@ enum class move_phase : std::uint8_t {
   // At the target:
   copying = 5,   ///< Parts of the view arrive.
   building = 6,  ///< The view is whole.
-  replaying = 7, ///< The copy is built, and executes the commands behind the view.
+  replaying = 7, ///< The copy is built, and executes the commands after the view.
   sealed = 8,
   activated = 9,
   discarded = 10,
@@ -125,7 +125,7 @@ enum class part_kind : std::uint8_t { missing = 0, view = 1, view_end = 2, comma
 /// Each kind of step uses the fields that it needs.
 struct move_step {
   std::uint64_t move = 0;
-  std::uint64_t attempt = 0; ///< `begin_export`: tells this mover from all others.
+  std::uint64_t attempt = 0; ///< `begin_export`: identifies the mover.
   std::uint64_t part = 0;    ///< `read_part`, `add_part`: counts from 0.
   part_kind kind = part_kind::missing;
   epoch_number epoch = 0;  ///< `activate`.
@@ -134,12 +134,12 @@ struct move_step {
   std::string_view bytes = {};
 };
 
-/// The group's record of the shard behind a step. A refused step leaves it as it was.
+/// The group's record of the shard after a step. A refused step leaves it as it was.
 struct move_report {
   std::uint64_t move = 0;
   move_phase phase = move_phase::none;
-  std::uint64_t attempt = 0; ///< The one that exported.
-  std::uint64_t parts = 0;   ///< How many the target has.
+  std::uint64_t attempt = 0; ///< The attempt that exported the shard.
+  std::uint64_t parts = 0;   ///< How many parts the target has.
   epoch_number epoch = 0;
   std::uint64_t count = 0; ///< The shard's commands so far.
   std::uint64_t hash = 0;  ///< Of its state and level.

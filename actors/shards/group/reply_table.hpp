@@ -10,26 +10,27 @@
 namespace troupe::sharding {
 
 /// A sender need not be a replica, so the group keeps replies until a later command acknowledges them.
+/// For example, command 8 arrives with `oldest` 6. The group drops the replies up to 5, and can still repeat 6 and 7.
 ///
 /// Only the numbers are replicated state. So each replica bounds its large replies by itself, and keeps
 /// `verdict::reply_dropped` in place of one. That shows only if the reply is lost on its way, too.
 class reply_table {
 public:
-  /// A reply up to this size is kept whatever the share. A lane bounds their number.
+  /// A reply up to this size is always kept. The sender's `group_session` bounds their number.
   static constexpr std::size_t small_bytes = 256;
   /// A node that has sent no command for so long has given up its last ones, or is gone.
   static constexpr auto patience = std::chrono::seconds{15};
-  /// After so long, its small replies go, too.
+  /// After this silence, a node's small replies are dropped, too.
   static constexpr auto patience_with_small = std::chrono::minutes{10};
 
   struct ruling {
     /// The command is the next of its session. Its reply must be written here, before the next call.
     std::string* new_reply = nullptr;
-    const std::string* old_reply = nullptr; ///< It has run before. With neither, it is out of turn.
+    const std::string* old_reply = nullptr; ///< Set for a duplicate. If neither is set, the command is out of order.
   };
 
   [[nodiscard]] ruling admit(const command_number& by);
-  /// The command that has just got a `new_reply` has not run after all.
+  /// Takes back the last `new_reply`, whose command has not run after all.
   void retract(const command_number& by) { sessions_.at(by.node).replies.pop_back(); }
 
   /// Call when the `new_reply` is written and larger than `small_bytes`. Drops it if all large replies would exceed
@@ -42,7 +43,7 @@ public:
 
   /// Returns a copy whose replies are empty.
   [[nodiscard]] reply_table without_replies() const;
-  /// Leaves out the replies: some may differ between replicas.
+  /// Returns a hash of the numbers only, because replies may differ between replicas.
   [[nodiscard]] std::uint64_t hash() const;
 
   void save(std::string& out) const;
@@ -54,7 +55,7 @@ private:
     std::uint64_t first = 0; ///< The number of the first reply. The next command's follows the last.
     std::deque<std::string> replies;
     std::size_t bytes = 0;                  ///< Of the large replies.
-    std::optional<instant> idle_since = {}; ///< The first `expire` behind its last command.
+    std::optional<instant> idle_since = {}; ///< The first `expire` after its last command.
     std::size_t expired = 0;                ///< Stands for so many dropped replies. Then `replies` is empty.
 
     [[nodiscard]] std::size_t count() const { return expired + replies.size(); }

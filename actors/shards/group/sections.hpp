@@ -1,5 +1,5 @@
 /// \file
-/// Several states in one snapshot. A section is a series of pieces, each behind its length (u32). Length 0 ends it.
+/// Several states in one snapshot. A section is a series of pieces, each after its length (u32). Length 0 ends it.
 #pragma once
 
 #include "troupe/state_machine.hpp"

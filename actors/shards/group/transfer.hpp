@@ -1,5 +1,5 @@
 /// \file
-/// The two ends of a shard on its way. Neither is replicated state.
+/// The sending and the receiving end of a moving shard. Neither is replicated state.
 #pragma once
 
 #include "actors/shards/group/operations.hpp"

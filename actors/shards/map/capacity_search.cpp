@@ -246,7 +246,7 @@ private:
     return found ? found : free_room(at, targets, reached | targets, lack);
   }
 
-  /// Follows the rule behind `moves`, until it ends or comes to a placement in `followed_`.
+  /// Follows the rule after `moves`, until it ends or comes to a placement in `followed_`.
   [[nodiscard]] way follow_rule(std::vector<move> moves) {
     auto at = after(moves);
     std::size_t waiting = 0;
@@ -315,7 +315,7 @@ private:
     return steps_ > 0 ? room_verdict::nothing_fits : room_verdict::unknown;
   }
 
-  /// Returns the moves of `whole` that need no other one. Those behind a skipped move count only if they shorten the
+  /// Returns the moves of `whole` that need no other one. Those after a skipped move count only if they shorten the
   /// way.
   [[nodiscard]] std::vector<move> first_moves(const way& whole) {
     auto at = start_; // A shard that leaves frees no room, since it may move last.

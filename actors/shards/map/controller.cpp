@@ -158,7 +158,7 @@ std::vector<group_id> balanced(std::vector<group_id> wanted, const std::set<grou
   std::map<group_id, std::size_t> counts;
   for (const auto group : wanted)
     ++counts[group];
-  // The groups that have most keep one more.
+  // If shards do not divide evenly, the largest groups keep one more.
   std::vector<group_id> by_count{joined.begin(), joined.end()};
   std::ranges::stable_sort(by_count, std::greater{}, [&](group_id group) { return counts[group]; });
   std::map<group_id, std::size_t> room;

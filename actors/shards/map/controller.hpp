@@ -38,7 +38,7 @@ struct shard_plan {
   placement_notes notes;
 };
 
-/// A plan must stand last: see `put_notes`.
+/// Appends a plan. Nothing may follow it: see `put_notes`.
 void put_plan(std::string& out, const shard_plan& plan);
 [[nodiscard]] shard_plan take_plan(number_reader& in);
 
@@ -47,7 +47,7 @@ void put_plan(std::string& out, const shard_plan& plan);
 [[nodiscard]] bool is_plan(std::string_view command);
 /// Returns the command that ends an open move. It does nothing if the move has ended already.
 [[nodiscard]] std::string close_command(shard_id shard, std::uint64_t move, bool has_moved);
-/// Both are for repairs, and need feature level 3.
+/// These two encode the commands of `feature::unsafe_recovery`.
 [[nodiscard]] std::string encode(const give_up_command& command);
 [[nodiscard]] std::string close_command(shard_id shard, std::uint64_t move, salvage_end how);
 [[nodiscard]] std::string map_query(std::optional<std::uint64_t> number = {});
@@ -66,10 +66,10 @@ public:
   static constexpr std::size_t kept_configurations = 1000;
 
   explicit controller(std::uint32_t shards);
-  /// For a dry run.
+  /// Starts from an existing map, for a dry run.
   explicit controller(shard_map map) : map_{std::move(map)} {}
 
-  /// Both take a content with its mark, and return the answer. A malformed one is refused.
+  /// Both take content that begins with `controller_mark`, and return the answer. They refuse malformed content.
   [[nodiscard]] std::string apply(std::string_view content);
   [[nodiscard]] std::string query(std::string_view content) const;
 

@@ -62,7 +62,7 @@ std::string why_unsafe(const member_change& change, const shard_map& map, const 
     return {};
   const group_member disk{change.id, leaving->since};
   const bool removes = change.what == member_change::kind::remove;
-  // Behind a replacement, the groups still name the node's old disk.
+  // After a replacement, the groups still name the node's old disk.
   const auto is_affected = [&](const group_member& each) { return removes ? each.id == disk.id : each == disk; };
   for (const auto& [id, group] : map.groups) {
     if (std::ranges::none_of(group.members, is_affected)
@@ -113,7 +113,7 @@ std::variant<shard_plan, std::string> plan_change(const shard_change& change, sh
           + "To keep it, name all nodes in the rebalance: TROUPE SHARD REBALANCE NODE ...";
   if (!named.empty())
     std::erase_if(facts.nodes, [&](const auto& each) { return named.contains(each.first) == drains; });
-  // A repair has left these nodes out. They stay out until they return.
+  // Re-replication has left these nodes out. They stay out until they return.
   const auto is_away = [&](peer_id id) { return facts.nodes.contains(id) && !facts.nodes.at(id).is_connected; };
   if (drains)
     std::erase_if(map.notes.absent, [&](peer_id id) { return named.contains(id); });

@@ -16,7 +16,7 @@ namespace troupe::sharding {
 [[nodiscard]] bool is_in_roster(const membership& roster, const group_member& member);
 
 /// Returns the nodes that are being drained, as for a removal: shards still move, and only replaced groups name them.
-/// A silent node that a repair has left out is not among them.
+/// A silent node that re-replication has left out is not among them.
 [[nodiscard]] std::set<group_member> draining_members(const shard_map& map);
 
 /// Names each node of `change` with its disk. Otherwise returns why it cannot.

@@ -107,7 +107,7 @@ bool placer::is_back(peer_id node) const {
   return has_been(node, true, return_time());
 }
 
-// The wait does not begin anew, or a node that keeps restarting would prevent all repairs.
+// The wait does not begin anew, or a node that keeps restarting would prevent all re-replication.
 bool placer::delay_repair(peer_id node) {
   auto& since = nodes_.at(node).delayed_since;
   if (!since)

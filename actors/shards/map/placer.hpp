@@ -10,7 +10,7 @@
 
 namespace troupe::sharding {
 
-/// Every node runs one, so that a new leader knows since when a node is silent.
+/// Every node runs a placer, so that a new leader knows since when a node is silent.
 class placer {
 public:
   /// The founding waits this long for the founders' zones, and for the level that can use them.
@@ -19,7 +19,7 @@ public:
   static constexpr duration return_after = std::chrono::seconds{30};
   /// A replacement removes its node, and then invites it again. So a removed node keeps its place for this long.
   static constexpr duration removal_patience = std::chrono::seconds{10};
-  /// A search for room waits so long behind a move, for the nodes to report what was freed, and behind another search.
+  /// A capacity search waits this long after a move or another search, so that nodes can report freed memory.
   static constexpr duration room_settles_after = std::chrono::seconds{5};
 
   struct output {
@@ -43,7 +43,7 @@ private:
     bool is_connected = false;
     instant since;
     bool is_removed = false; ///< Groups name it, and the roster does not. That also sets `since`.
-    /// When its repair first waited for a returning node.
+    /// When this node's re-replication first waited for a returning node.
     std::optional<instant> delayed_since = {};
   };
 
@@ -51,7 +51,7 @@ private:
   [[nodiscard]] duration return_time() const;
   [[nodiscard]] bool is_back(peer_id node) const;
   [[nodiscard]] bool stays_removed(peer_id node) const;
-  /// Returns whether the silent node's repair may still wait. Its first call for a silence begins that wait.
+  /// Returns whether a silent node's re-replication may still wait. The first call for a silence begins that wait.
   [[nodiscard]] bool delay_repair(peer_id node);
   [[nodiscard]] output found(const shard_map& map, const membership& roster, const cluster_facts& facts,
                              const level_state& levels);

@@ -11,14 +11,14 @@ class plan_draft {
 public:
   static constexpr std::size_t nowhere = std::numeric_limits<std::size_t>::max();
 
-  /// Both must outlive the draft.
+  /// `map` and `facts` must outlive the draft.
   plan_draft(const shard_map& map, const cluster_facts& facts);
 
-  /// Adds the group if it is new.
+  /// Returns the index of the group with these members, and adds it if it is new.
   [[nodiscard]] std::size_t index_of(const member_list& members);
   [[nodiscard]] const std::vector<member_list>& groups() const { return groups_; }
   [[nodiscard]] std::size_t group_of(shard_id shard) const { return wanted_[shard]; }
-  /// Returns the heaviest first.
+  /// Returns the group's shards, the heaviest first.
   [[nodiscard]] std::vector<shard_id> shards_of(std::size_t group) const;
   [[nodiscard]] std::set<std::size_t> empty_groups() const;
   /// `group` may be `nowhere`.

@@ -29,7 +29,7 @@ member_list without_member(member_list members, const group_member& member) {
   return members;
 }
 
-/// Returns the item with the lowest rank, and the first of equal ones. An item without a rank is out of the question.
+/// Returns the item with the lowest rank, and the first of equal ones. It skips items without a rank.
 template <class Item>
 std::optional<Item> best_ranked(const std::vector<Item>& items, const auto& rank_of) {
   std::optional<Item> best;
@@ -58,7 +58,7 @@ member_list disks_in(const cluster_facts& facts) {
 // -- a rebalance's groups --------------------------------------------------------------------------------------------
 
 /// Chooses one group for each node to lead. All nodes get equally many replicas, as far as the zones allow.
-/// With `undoes_repair` it changes the newest groups first, since the repair has made those.
+/// With `undoes_repair` it changes the newest groups first, since re-replication has made those.
 class group_chooser {
 public:
   group_chooser(const plan_draft& present, const cluster_facts& facts, std::size_t replicas, bool undoes_repair)
@@ -77,7 +77,7 @@ public:
   }
 
 private:
-  /// Returns the members that can stay in the largest group that the node leads; after a repair, in the oldest.
+  /// Returns the members that can stay in the largest group that the node leads; after re-replication, in the oldest.
   [[nodiscard]] member_list kept_members(const group_member& leader) const {
     const auto& all = present_.groups();
     std::optional<std::size_t> led;
@@ -284,7 +284,7 @@ private:
     return loses_member(wanted) || (loses_member(draft_.holders(shard)) && !std::ranges::all_of(wanted, has_room));
   }
 
-  /// Returns whether it has found one. `group` is where the map wants the shard.
+  /// Returns whether the shard has got a successor. `group` is where the map wants the shard.
   bool move_to_successor(shard_id shard, std::size_t group) {
     const auto members = draft_.groups()[group];
     const auto has_room = [&](const group_member& each) { return draft_.has_room(each, shard); };

@@ -1,5 +1,5 @@
 /// \file
-/// What a repair does to the shard map. The controller applies these commands. See docs/decisions/0040-repair.md.
+/// The controller's commands for unsafe recovery, which users call a repair. See docs/decisions/0040-repair.md.
 #pragma once
 
 #include "messages/shard_map.hpp"
@@ -10,7 +10,7 @@ namespace troupe::sharding {
 struct give_up_command {
   std::uint64_t based_on = 0; ///< It is refused unless this is the newest configuration's number.
   std::map<group_id, group_repair> groups;
-  /// Those that have lost only logs, and no member. Each gets a successor with the same members at once.
+  /// The groups that have lost only logs, and no member. Each gets a successor with the same members at once.
   std::set<group_id> renewed = {};
 };
 

@@ -1,5 +1,5 @@
 /// \file
-/// What a node's program learns of shards, and tells their coordinator.
+/// The messages between a node's program and its shard coordinator.
 #pragma once
 
 #include "messages/evaluation_report.hpp"
@@ -115,7 +115,7 @@ struct shard_notice {
   bool may_join = false;
 };
 
-/// For a node's program.
+/// An update from the coordinator to the node's program.
 struct shard_news {
   std::shared_ptr<const shard_view> view; ///< Null unless it is new.
   std::vector<std::string> notices;
@@ -142,7 +142,7 @@ struct transfer_order {
 /// A move sends nothing that would take its copy further than this beyond what each new node has reserved.
 inline constexpr std::uint64_t most_unreserved_bytes = std::uint64_t{16} << 20;
 
-/// From a node's program. No shard moves to a group with a full member.
+/// The node's program reports its free memory. No shard moves to a group with a full member.
 struct room_changed {
   bool is_full = false;
   std::optional<std::uint64_t> room = {}; ///< The bytes that the node can still take. Nothing: it has no limit.

@@ -8,7 +8,7 @@
 
 namespace troupe::sharding {
 
-/// It follows the shard map and this node's replicas alone, so a move is completed or cancelled through any crash.
+/// Depends only on the shard map and this node's replicas. So a move is completed or cancelled after any crash.
 class move_driver {
 public:
   struct facts {
@@ -47,7 +47,7 @@ public:
   }
 
   void note_holdings(group_id group, const holdings& held) { replicas_[group].held = held; }
-  /// The group's replica has ended.
+  /// Called when the group's replica has ended.
   void forget(group_id group) { replicas_.erase(group); }
   void stop() { movers_.clear(); }
 
@@ -65,7 +65,7 @@ private:
   };
   struct running_move {
     mover core;
-    std::uint64_t request = 0; ///< The number of the one whose answer it awaits.
+    std::uint64_t request = 0; ///< The number of the request whose answer the mover awaits.
   };
 
   void handle(role change, const facts& known);

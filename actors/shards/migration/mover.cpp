@@ -192,8 +192,7 @@ void mover::receive_from_target(const move_report& report) {
   }
 }
 
-// The first part with commands is accepted only by a built copy. So the pause is the replay of the backlog, and no
-// more.
+// Only a built copy accepts the first part with commands. So writes pause only for the replay of the backlog.
 void mover::go_on_copying() {
   auto& progress = progress_.value();
   progress.note_part(last_part_, last_part_bytes_, backlog_bytes_, room_, now_);

@@ -1,6 +1,6 @@
 /// \file
 /// Drives one move of a shard. It runs at the source's leader; for a shard's first move, at the target's.
-/// Behind `release` it also runs at the source's other replicas.
+/// After `release` it also runs at the source's other replicas.
 #pragma once
 
 #include "actors/shards/group/operations.hpp"
@@ -14,16 +14,18 @@ namespace troupe::sharding {
 struct move_limits {
   /// The shard is frozen once fewer recorded bytes are left to replay.
   std::uint64_t short_backlog_bytes = std::uint64_t{256} << 10;
-  /// Beyond these, its writers are slowed even while the view travels.
+  /// Above this backlog, the shard's writers are slowed even while the view is copied.
   std::uint64_t long_backlog_bytes = std::uint64_t{16} << 20;
   /// A move is cancelled if its target is silent for so long. Until the freeze, the time spent on the copy is added.
   duration patience = std::chrono::seconds{2};
-  /// It is also cancelled if the backlog exceeds what has been moved by so much.
+  /// A move is also cancelled if its backlog exceeds the moved bytes by this much.
   std::uint64_t most_backlog_bytes = std::uint64_t{256} << 20;
 };
 
-/// Has one request under way at a time. Every step may be repeated, or come late. A mover that finds the move begun by
-/// another cancels it, unless the source has released the shard: then it completes the move.
+/// Has one request under way at a time. Every step may be repeated, or come late.
+///
+/// The source's `release` decides a move. For example, the source's leader crashes, and a new mover takes over.
+/// If the shard is only frozen, that mover cancels the move. If it is released, the mover activates it at the target.
 class mover {
 public:
   struct request {
@@ -43,7 +45,7 @@ public:
   };
   struct refused {};
   struct tick {};
-  /// The move is not to be made. It is too late for that once the shard is released.
+  /// Cancels the move, unless the shard is released already.
   struct called_off {
     std::string_view why;
     duration pause = {}; ///< Before the move is closed, and so tried again.
@@ -63,9 +65,9 @@ public:
     return std::exchange(out_, {});
   }
 
-  /// Takes the memory that this node has left, which the backlog is to spare. Nothing: it has no limit.
+  /// Sets this node's free memory, which bounds the backlog. Nothing: the node has no limit.
   void set_room(std::optional<std::uint64_t> room) { room_ = room; }
-  /// Takes the size of a shard that the target's new nodes have reserved memory for. Nothing: they need not.
+  /// Sets the shard size that the target's new nodes have reserved memory for. Nothing: they need no reservation.
   void set_reserved(std::optional<std::uint64_t> bytes) { reserved_ = bytes; }
 
   [[nodiscard]] const shard_move& move() const { return move_; }
@@ -115,7 +117,7 @@ private:
   std::uint64_t attempt_;
   move_limits limits_;
   stage stage_;
-  bool is_waiting_ = false; ///< For an answer. Otherwise the stage's request goes at `due_`.
+  bool is_waiting_ = false; ///< An answer is awaited. Otherwise the stage's request is sent at `due_`.
   instant due_{};
   std::uint64_t part_ = 0;
   part_kind last_part_ = part_kind::missing;
@@ -129,7 +131,7 @@ private:
   instant began_{};
   std::optional<instant> silent_since_; ///< When the first request went that the target has not answered.
   std::optional<instant> frozen_at_;
-  bool is_drained_ = false; ///< The last part was read behind the freeze, and left nothing.
+  bool is_drained_ = false; ///< The last part was read after the freeze, and left nothing.
   move_step frozen_;        ///< The epoch, count and hash of the frozen shard.
   bool has_moved_ = false;
   /// The controller opens the next move at once, and that may fail for the same reason.

@@ -5,7 +5,7 @@
 /// A record of a move does, even in such a tail, because each step follows the commit of the step before it:
 ///
 /// * Group 0 numbers a move only when the shard's previous move has ended.
-/// * A copy is sealed only behind the source's freeze, and activated only behind its release.
+/// * A copy is sealed only after the source's freeze, and activated only after its release.
 ///
 /// So the newest copy is that of the highest move, and within one move that of the latest step.
 #pragma once

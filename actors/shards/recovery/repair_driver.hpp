@@ -1,5 +1,5 @@
 /// \file
-/// A node's part in repairs. It follows the shard map alone, so a repair goes on through any crash.
+/// A node's part in unsafe recovery. It depends only on the shard map, so it continues after any crash.
 #pragma once
 
 #include "actors/shards/recovery/repair_rules.hpp"
@@ -31,7 +31,7 @@ public:
 
   /// Starts and ends salvagers. Call it when the map has changed.
   [[nodiscard]] output follow(const repair_facts& facts, const own_replicas& own, instant now);
-  /// The same, and it repeats the orders that are not fulfilled. Call it about once a second.
+  /// Does what `follow` does, and repeats unfulfilled orders. Call it about once a second.
   [[nodiscard]] output round(const repair_facts& facts, const own_replicas& own, instant now);
   /// Takes the answer to a request; nothing if that was refused.
   [[nodiscard]] output receive(operation_tag tag, std::optional<std::string_view> answer, instant now);

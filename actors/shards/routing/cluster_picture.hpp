@@ -1,5 +1,5 @@
 /// \file
-/// What a node makes of all nodes' reports, its own included.
+/// A node's picture of the cluster, merged from all nodes' reports.
 #pragma once
 
 #include "actors/shards/map/planner.hpp"
@@ -13,16 +13,16 @@ namespace troupe::sharding {
 /// Returns whether `node` is in the move's target, and cannot share the memory of a replica in its source.
 [[nodiscard]] bool gets_copy(const shard_map& map, const shard_move& move, peer_id node);
 
-/// Believes the highest term of each group, and the highest epoch of each shard. Passes both on to the router.
+/// Keeps the highest reported term of each group, and the highest epoch of each shard. Passes both to the router.
 class cluster_picture {
 public:
   cluster_picture(peer_id self, std::uint32_t shards, router& routes) : self_{self}, shards_{shards}, router_{routes} {}
 
   void receive(peer_id from, const node_report& report, instant now);
   void lose_notices(peer_id from);
-  /// The link from `node` has closed.
+  /// Called when the link from `node` has closed.
   void disconnect(peer_id node);
-  /// The link to or from `node` is new, so what went over the old one may be lost.
+  /// Called when the link to or from `node` is new. Messages on the old link may be lost.
   void reconnect(peer_id node);
   /// Forgets deleted groups. A given-up group has no leader from then on, whoever claims it.
   void follow(const shard_map& map);

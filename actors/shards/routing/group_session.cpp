@@ -6,7 +6,7 @@ namespace troupe::sharding {
 
 namespace {
 
-/// From here on the operations cost more than their batch's messages and sync.
+/// From this size on, the operations cost more than their batch's messages and sync.
 constexpr std::size_t worthwhile_batch_bytes = std::size_t{128} << 10;
 constexpr std::ptrdiff_t most_batches_under_way = 4;
 constexpr std::size_t most_batch_operations = 4096;

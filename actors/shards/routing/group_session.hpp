@@ -13,7 +13,7 @@ namespace troupe::sharding {
 struct lane_limits {
   std::size_t batch_bytes = 0; ///< A batch is closed at this size.
   std::size_t batch_answer_bytes = 0;
-  duration patience{}; ///< Without an answer for so long, commands are sent again. It doubles each time.
+  duration patience{}; ///< Commands without an answer are resent after this time. It doubles each time.
 };
 
 /// Numbers operations, and sends them to one leader after the other until they end. They end in their order.
@@ -43,20 +43,20 @@ public:
 
   /// Returns the next batch if one may go now. Its replies are to name `number`.
   [[nodiscard]] std::optional<entry_block> next_batch(std::uint64_t number, instant now);
-  /// Returns whether a reply of this number is the lane's.
+  /// Returns whether a reply of this number is the group session's.
   [[nodiscard]] bool awaits(std::uint64_t number) const { return batches_.contains(number); }
   void receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, listener& to, instant now);
   void receive(std::uint64_t number, std::uint32_t offset, refusal why, listener& to, instant now);
 
-  /// What was sent may be lost, and goes again at once.
+  /// Resends all open operations at once, because they may be lost.
   void go_back();
   /// The leader has answered a batch with a later `number`. Goes back if an earlier one is still under way.
   void note_overtaken(std::uint64_t number);
-  /// Returns since when the lane has awaited an answer; `instant::max()` if it awaits none.
+  /// Returns since when the group session has awaited an answer; `instant::max()` if it awaits none.
   [[nodiscard]] instant silent_since() const {
     return first_unsent_ != first_ ? retry_.silent_since() : instant::max();
   }
-  /// The leader has been busy for so long. That time counts neither for deadlines nor for resends.
+  /// Postpones deadlines and resends by the time for which the leader was busy.
   void postpone(duration by);
   /// Ends overdue operations. `may_lose` says that the leader is another node.
   void tick(listener& to, bool may_lose, instant now);
@@ -67,7 +67,7 @@ private:
   struct sent_batch {
     std::uint64_t first = 0;
     std::uint64_t end = 0;
-    bool is_withdrawn = false; ///< The lane has gone back since.
+    bool is_withdrawn = false; ///< `go_back` was called after this batch was sent.
   };
 
   [[nodiscard]] bool has_resend_timer() const { return what_ == operation::command && first_unsent_ != first_; }
@@ -83,7 +83,7 @@ private:
   std::deque<routed_operation> open_; ///< Their deadlines are earlier by `postponed_`.
   duration postponed_{};
   std::uint64_t first_ = 1;        ///< The number of the first open operation.
-  std::uint64_t first_unsent_ = 1; ///< Since the lane last went back.
+  std::uint64_t first_unsent_ = 1; ///< `go_back` resets it.
   std::size_t bytes_ = 0;
   std::size_t unsent_bytes_ = 0;
   std::map<std::uint64_t, sent_batch> batches_;

@@ -23,7 +23,7 @@ public:
   };
 
   // The events, beside `transfer_order`.
-  /// Of this node's replica of any group, 0 included.
+  /// This node's replica of a group, 0 included, has a new role.
   struct role {
     group_id group;
     bool leads = false;
@@ -50,7 +50,7 @@ public:
     return std::exchange(out_, {});
   }
 
-  /// The group's replica has ended.
+  /// Called when the group's replica has ended.
   void forget(group_id group) { replicas_.erase(group); }
   /// Fills in `wants_to_lead`, and which of the report's `replicas` are `unready`.
   void report(node_report& own);

@@ -12,7 +12,7 @@
 namespace troupe::sharding {
 
 /// A router probes a silent leader in two ways: with an empty query, and with a request for the read index.
-/// The applier answers the query behind all earlier ones. So its answer shows that those were lost.
+/// The applier answers the query after all earlier ones. So its answer shows that those were lost.
 /// The peer answers the request by itself. If only that answer comes, the applier is busy.
 class leader_probe {
 public:

@@ -24,13 +24,13 @@ public:
 
   explicit relay_routes(peer_id self) : self_{self} {}
 
-  /// Something has arrived over the link from `node`.
+  /// Called when a message arrives over the link from `node`.
   void note_direct(peer_id node, instant now);
-  /// A frame of `node` has arrived through `relay`.
+  /// Called when a frame of `node` arrives through `relay`.
   void note_relayed(peer_id node, peer_id relay, instant now);
   /// Takes the `senders` that `node` has reported. Release 0.3 reports none, and never relays.
   void note_senders(peer_id node, const std::set<peer_id>& senders);
-  /// The link from `node` has closed.
+  /// Called when the link from `node` has closed.
   void disconnect(peer_id node);
   /// Counts silent links as cut.
   void tick(instant now);

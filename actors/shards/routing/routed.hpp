@@ -36,7 +36,7 @@ struct shard_batch {
     read_policy reads = {};         ///< A stale query goes to the node's own replica, if it has one.
   };
   std::vector<item> items;
-  std::string contents; ///< One behind the other.
+  std::string contents; ///< The items' contents, concatenated.
 };
 
 /// Each operation ends exactly once. Those of different shards end in any order.

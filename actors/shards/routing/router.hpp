@@ -19,7 +19,7 @@ struct router_options {
   std::uint64_t first_number = 0; ///< Of batches. Drawn at each start, so that no reply to an earlier one fits.
   lane_limits lanes;
   std::size_t operation_bytes = 0; ///< A larger operation is refused.
-  std::size_t waiting_bytes = 0;   ///< For each lane, and as the `wait_budget` of held operations.
+  std::size_t waiting_bytes = 0;   ///< For each group session, and as the `wait_budget` of held operations.
 };
 
 struct router_output {
@@ -30,9 +30,12 @@ struct router_output {
 /// Four rules keep each shard's order:
 ///
 /// 1. An operation goes only in an epoch that a leader has reported.
-/// 2. After a refusal for its epoch, or news of a higher one, the shard's new operations are held.
+/// 2. After a refusal for its epoch, or a report of a higher one, the shard's new operations are held.
 /// 3. Once all of the old epoch has ended and a higher one is known, the refused operations go, and then the held ones.
 /// 4. A command whose outcome is unknown is retried only at the same group, in the same epoch.
+///
+/// For example, commands A and B are under way to group 1 when their shard moves to group 2. Command C is held.
+/// Group 1 answers A, and refuses B for its epoch. Only then do B and C go to group 2, in that order.
 class router final : private lane::listener {
 public:
   explicit router(const router_options& options);
@@ -48,11 +51,11 @@ public:
 
   /// `leader` is `nobody` if none is known. Call it again if that leader's term or link is new.
   void set_leader(group_id group, peer_id leader);
-  /// Returns whether the epoch is news.
+  /// Records where a shard is served. Returns whether the epoch is new.
   bool set_epoch(shard_id shard, group_id group, epoch_number epoch);
   /// All later commands carry this level of group 0 to their shards.
   void set_level(versioned_level level) { level_ = higher_of(level_, level); }
-  /// The group was deleted. Its operations end by their deadlines.
+  /// Called when the group was deleted. Its operations end by their deadlines.
   void forget(group_id group);
 
   /// Both return false if the batch is not the router's, or no longer.

@@ -16,7 +16,7 @@ public:
   void add(group_id group, duration max_age, routed_operation query) {
     gathered_[{group, max_age}].push_back(std::move(query));
   }
-  /// Appends a batch for each group and age to `sends`. They take the numbers behind `last_number`.
+  /// Appends a batch for each group and age to `sends`. They take the numbers after `last_number`.
   void flush(peer_id self, std::uint64_t& last_number, std::vector<transmission>& sends);
 
   [[nodiscard]] bool awaits(std::uint64_t number) const { return sent_.contains(number); }

@@ -24,7 +24,7 @@
 
 namespace troupe::sharding {
 
-/// Each node sends it to all others, at each change and once a second.
+/// A node's status. It goes to all other nodes, at each change and once a second.
 struct node_report {
   struct led_group {
     term_number term;

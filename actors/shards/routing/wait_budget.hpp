@@ -13,9 +13,8 @@ namespace troupe::sharding {
 
 /// Shards that fail together have one *account*. An account is *silent* once it has waited a second for any answer.
 ///
-/// The silent accounts share the limit, and the others have it once more. So the rule needs no news of leaders.
-/// Each account is also sure of an equal share. That covers the first second of an outage, and a group that is only
-/// slow.
+/// The silent accounts share one limit, and the others share a second. So the rule needs no knowledge of leaders.
+/// Each account is also guaranteed an equal share. That covers the first second of an outage, and a slow group.
 class wait_budget {
 public:
   using account_id = std::uint64_t;
@@ -33,13 +32,13 @@ public:
     return bytes_ + bytes <= silent_limit_ || has_room_beyond_limit(shard, bytes, now);
   }
   void add(shard_id shard, std::size_t bytes, instant now);
-  /// The operation was answered, which ends the account's silence.
+  /// Removes an answered operation. That ends the account's silence.
   void remove_answered(shard_id shard, std::size_t bytes, instant now);
-  /// The operation has ended without an answer.
+  /// Removes an operation that has ended without an answer.
   void remove_refused(shard_id shard, std::size_t bytes);
 
   [[nodiscard]] bool is_silent(shard_id shard, instant now) const { return account_of(shard).is_silent(now); }
-  /// Of all shards.
+  /// Returns the waiting bytes of all shards.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] std::size_t silent_bytes(instant now) const;
 

@@ -70,7 +70,7 @@ void dry_run::add(const words& command) {
     check_permissions();
 }
 
-// Even behind MULTI, FUNCTION LOAD would raise the feature level, and end the way back unasked.
+// Even behind MULTI, FUNCTION LOAD would raise the feature level, and prevent a downgrade.
 void dry_run::add_functions(const std::vector<std::string>& libraries) {
   if (!target_.has_merge)
     throw given_up{exit_code::failed,
@@ -162,7 +162,7 @@ void dry_run::check_merges() {
   const auto nothing = commands::dump::payload_of({0, {}, kv::kind::set});
   for (const auto& [key, scratch] : merged_) {
     const auto about = "key " + shown(key) + " needs TROUPE MERGE, of release 0.3 and feature level 2";
-    if (info_field("raft_feature_level") == feature::imports - 1) // The command itself would raise it, and end the way back unasked.
+    if (info_field("raft_feature_level") == feature::imports - 1) // The command itself would raise it, and prevent a downgrade.
       throw given_up{exit_code::failed,
                      to_string(at_) + ": " + about + "; first run troupe upgrade finish --at " + to_string(at_)};
     require_done(at_, client_.ask({"TROUPE", "MERGE", key, nothing}), about);

@@ -157,7 +157,7 @@ void stream_decoder::add_write(const std::string& name, backup::words command) {
     refusal_ = what + " in database " + std::to_string(database_) + ", and a cluster has 0 to 15; move those keys";
   else if (const auto why = find_slot(*row, views); !why.empty())
     refusal_ = what + std::string{why};
-  else if (name != "restore" && row->level_for(views) >= feature::newer_commands && !limits_.has_level_3)
+  else if (name != "restore" && has_feature(row->level_for(views), feature::newer_commands) && !limits_.has_level_3)
     refusal_ = what + ", which needs feature level 3; first run troupe upgrade finish";
   else if (name.starts_with("flush") && !master_.slots.all())
     add_flush_of_slots(master_.range_words(), name == "flushall");

@@ -19,7 +19,7 @@ constexpr int highest_log_level = 3;
 constexpr int all_replication = 3;
 
 bool follows_7_2(lua_State* lua) {
-  return lua_context::of(lua).host->level() >= feature::redis_7_2;
+  return has_feature(lua_context::of(lua).host->level(), feature::redis_7_2);
 }
 
 /// Redis writes up to 17 digits, where Lua's own conversion has 14.

@@ -195,7 +195,7 @@ TEST_CASE("Writes without room evict for themselves, alike at replicas with othe
     CAPTURE(policy);
     cache one{static_cast<eviction_policy>(policy), 20'000};
     cache other{one.policy, 20'000};
-    other.index += 3; // As behind a script's pieces, which the tip does not count.
+    other.index += 3; // As behind a script's pieces, which the speculative state does not count.
     for (std::uint64_t i = 0; i < 1000; ++i) {
       const words set{"SET", key_numbered(i), "v", "EX", "100"};
       REQUIRE(one.write(set) == "+OK\r\n");
