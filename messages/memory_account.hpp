@@ -51,9 +51,9 @@ struct memory_account {
   /// Returns the bytes that commands may still add. Beyond that, keys have to go.
   [[nodiscard]] std::int64_t room() const { return limits.most_growth - growth; }
   /// Returns what is left of the sessions' share; negative beyond it.
-  [[nodiscard]] std::int64_t session_room() const { return limits.most_session_growth - session_growth; }
+  [[nodiscard]] std::int64_t session_budget() const { return limits.most_session_growth - session_growth; }
   /// Returns whether sessions take twice their share, so that none may begin.
-  [[nodiscard]] bool are_sessions_full() const { return session_room() <= -limits.session_share(); }
+  [[nodiscard]] bool are_sessions_full() const { return session_budget() <= -limits.session_share(); }
   /// Returns whether the group has no room, and cannot evict either.
   [[nodiscard]] bool is_full() const { return room() <= 0 && limits.overdraft <= 0; }
   /// Returns the most bytes that the next entry may add.
@@ -62,7 +62,7 @@ struct memory_account {
   }
   /// Returns 0 unless the account is set.
   [[nodiscard]] std::uint64_t state_hash() const {
-    return 0x9e3779b97f4a7c15 * static_cast<std::uint64_t>(is_set ? room() + 2 * session_room() : 0);
+    return 0x9e3779b97f4a7c15 * static_cast<std::uint64_t>(is_set ? room() + 2 * session_budget() : 0);
   }
 };
 

@@ -8,7 +8,7 @@ namespace troupe {
 namespace {
 
 constexpr std::string_view before_shard_count = " with ";
-constexpr std::string_view behind_shard_count = " shards";
+constexpr std::string_view after_shard_count = " shards";
 
 /// The flags of a group. A repair's record follows the members, and exists only from level 3 on.
 constexpr unsigned replaced_group_flag = 1;
@@ -176,7 +176,7 @@ std::optional<shard_map> take_map(number_reader& in) {
 std::string name_with_shards(std::string_view cluster, std::uint32_t shards) {
   std::string name{cluster};
   if (shards != 0)
-    name.append(before_shard_count).append(std::to_string(shards)).append(behind_shard_count);
+    name.append(before_shard_count).append(std::to_string(shards)).append(after_shard_count);
   return name;
 }
 

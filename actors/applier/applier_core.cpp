@@ -50,8 +50,8 @@ applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_m
 
 // After 5 ms, or 4 MiB of answers, other actors get the thread. For one command that takes longer, see `compute`.
 void applier_core::handle(work_on) try {
-  waits_ = waits_for_turn_ = out_.yields =
-      now_ - turn_.began >= std::chrono::milliseconds{5} || turn_.answer_bytes >= std::size_t{4} << 20;
+  waits_ = waits_for_time_slice_ = out_.yields =
+      now_ - time_slice_.began >= std::chrono::milliseconds{5} || time_slice_.answer_bytes >= std::size_t{4} << 20;
   if (!waits_)
     std::visit([this](auto& next) { advance(next); }, work_.front());
 } catch (const std::exception& failure) {
@@ -76,7 +76,7 @@ void applier_core::fail(std::string why) {
 // A client gets its answer here: the entry is committed, and now applied.
 // A session's node is a replica. It takes a very long answer from its own applier.
 void applier_core::answer(answered_portion<awaiting> portion, bool is_of_replica) {
-  turn_.answer_bytes += portion.answers.size_bytes();
+  time_slice_.answer_bytes += portion.answers.size_bytes();
   if (portion.who == nullptr)
     return;
   auto who = *portion.who;
@@ -90,8 +90,8 @@ void applier_core::answer(answered_portion<awaiting> portion, bool is_of_replica
 // A service gets more entries only when it has handled the last ones. That bounds its mailbox.
 void applier_core::advance(entries& batch) {
   was_applying_ = true;
-  if (!keeps_tip_)
-    tip_.reset();
+  if (!keeps_fork_)
+    speculative_.reset();
   if (applied_ < resumed())
     skip_resumed(batch);
   pass_time(batch);
@@ -150,10 +150,10 @@ void applier_core::apply_commands(entries& batch) {
   if (waits_ = waits_for_part_ = most == 0; waits_)
     return;
   const auto note_allocated = [this](std::uint64_t bytes) {
-    if (tip_) {
-      tip_->add_cost(bytes);
-      if (tip_->is_costly())
-        tip_.reset();
+    if (speculative_) {
+      speculative_->add_cost(bytes);
+      if (speculative_->is_costly())
+        speculative_.reset();
     }
     views_.note_allocated(*machine_, bytes);
   };
@@ -163,7 +163,7 @@ void applier_core::apply_commands(entries& batch) {
   note_allocated(allocated.unreported_bytes());
   sessions_.pass(next, portion.commands);
   if (is_own) {
-    turn_.answer_bytes += portion.answers.size_bytes();
+    time_slice_.answer_bytes += portion.answers.size_bytes();
     out_.to_peer.emplace_back(session_answers{next.first, std::move(portion.answers)});
   } else if (runs) {
     answer(std::move(portion), next.what == verdict::next);
@@ -264,12 +264,12 @@ void applier_core::finish_front() {
     out_.to_peer.pop_back();
   }
   out_.to_peer.emplace_back(std::move(report));
-  if (const auto* source = tip_ ? dynamic_cast<const fork_source*>(machine_.get()) : nullptr;
+  if (const auto* source = speculative_ ? dynamic_cast<const fork_source*>(machine_.get()) : nullptr;
       source != nullptr && source->is_fork_outdated())
-    tip_.reset();
-  if (tip_ && batch != nullptr) {
-    tip_->add(batch->batches());
-    drop_old_tip();
+    speculative_.reset();
+  if (speculative_ && batch != nullptr) {
+    speculative_->add(batch->batches());
+    drop_old_fork();
   }
   work_.pop_front();
   while (!held_.empty() && held_.begin()->first <= applied_)
@@ -329,7 +329,7 @@ void applier_core::handle(answer_queries request) {
 }
 
 bool applier_core::is_about_to_apply(log_index index) const {
-  return waits_for_turn_ && std::ranges::any_of(work_, [index](const work& each) {
+  return waits_for_time_slice_ && std::ranges::any_of(work_, [index](const work& each) {
            return std::holds_alternative<entries>(each) && std::get<entries>(each).last() >= index;
          });
 }
@@ -346,7 +346,7 @@ void applier_core::handle(held_due) {
   }
   std::erase_if(held_, [this](const auto& each) { return each.second.who.deadline <= now_; });
   is_held_timer_set_ = !held_.empty();
-  drop_old_tip();
+  drop_old_fork();
 }
 
 void applier_core::wake_at(instant due) {
@@ -367,7 +367,7 @@ void applier_core::advance(answer_queries& request) {
 }
 
 void applier_core::advance(queries& batch) {
-  answer(batch.advance(TROUPE_MUTANT(reads_speculative_state) && tip_ ? tip_->fork() : *machine_));
+  answer(batch.advance(TROUPE_MUTANT(reads_speculative_state) && speculative_ ? speculative_->fork() : *machine_));
   if (batch.is_done())
     work_.pop_front();
 }
@@ -393,44 +393,44 @@ void applier_core::advance(visit_machines& request) {
 // Each call does one step that may take long, so that the next one knows the time.
 void applier_core::advance(evaluation_workload& block) {
   const auto& asked = block.asked;
-  if (!std::exchange(block.has_tip, true)) {
-    if (tip_ && (tip_->ends_at() <= now_ || (tip_->epoch() != asked.epoch && !TROUPE_MUTANT(fork_outlives_term))))
-      tip_.reset();
-    if (!tip_)
-      tip_.emplace(*machine_, tip::origin{std::max(applied_, resumed()), level_, sessions_, pieces_, asked.epoch},
+  if (!std::exchange(block.has_fork, true)) {
+    if (speculative_ && (speculative_->ends_at() <= now_ || (speculative_->epoch() != asked.epoch && !TROUPE_MUTANT(fork_outlives_term))))
+      speculative_.reset();
+    if (!speculative_)
+      speculative_.emplace(*machine_, speculative_state::origin{std::max(applied_, resumed()), level_, sessions_, pieces_, asked.epoch},
                    now_);
-    tip_->add(asked.uncommitted);
+    speculative_->add(asked.uncommitted);
   } else if (!block.began_at) {
-    if (tip_->catch_up(now_))
+    if (speculative_->catch_up(now_))
       return;
-    if (tip_->is_costly()) { // The peer asks again once the log is applied. A new fork is then up to date.
-      tip_.reset();
+    if (speculative_->is_costly()) { // The peer asks again once the log is applied. A new fork is then up to date.
+      speculative_.reset();
       out_.to_peer.emplace_back(entries_evaluated{.block = {}, .is_early = true});
       return work_.pop_front();
     }
-    tip_policy_.note_block(tip_->setup_time(), now_);
-    if (tip_policy_.is_dense())
-      tip_->prolong(now_);
-    keeps_tip_ = tip_policy_.keeps_tip(machine_->measure_state().bytes);
+    speculation_.note_block(speculative_->setup_time(), now_);
+    if (speculation_.is_dense())
+      speculative_->prolong(now_);
+    keeps_fork_ = speculation_.keeps_fork(machine_->measure_state().bytes);
     block.began_at = now_;
     out_.to_peer.emplace_back(evaluation_begun{});
-  } else if (!block.advance(*tip_, now_)) {
-    tip_policy_.note_request();
+  } else if (!block.advance(*speculative_, now_)) {
+    speculation_.note_request();
   } else {
     out_.to_peer.emplace_back(entries_evaluated{block.done.take(), std::move(block.more), block.is_early});
     work_.pop_front();
-    if (tip_->is_spoiled() || tip_->is_costly())
-      tip_.reset();
-    drop_old_tip();
+    if (speculative_->is_spoiled() || speculative_->is_costly())
+      speculative_.reset();
+    drop_old_fork();
   }
 }
 
 // A speculative state keeps replaced values in memory, so it must also end while no entries come.
-void applier_core::drop_old_tip() {
+void applier_core::drop_old_fork() {
   const auto* block = work_.empty() ? nullptr : std::get_if<evaluation_workload>(&work_.front());
-  if (!tip_ || (block != nullptr && block->has_tip))
+  if (!speculative_ || (block != nullptr && block->has_fork))
     return;
-  tip_->ends_at() <= now_ ? tip_.reset() : wake_at(tip_->ends_at());
+  speculative_->ends_at() <= now_ ? speculative_.reset() : wake_at(speculative_->ends_at());
 }
 
 // -- snapshots -------------------------------------------------------------------------------------------------------
@@ -467,7 +467,7 @@ void applier_core::advance(take_state_view request) {
 
 // The disk worker builds the state beside the present one. All work after it waits.
 void applier_core::advance(const load_snapshot& request) {
-  tip_.reset();
+  speculative_.reset();
   if (on_disk_ && request.what.at.index <= resumed())
     return finish_front();
   if (!built_.state) {
@@ -550,7 +550,7 @@ void applier_core::handle(stop_peer) {
   for (const auto& [index, each] : std::exchange(held_, {}))
     out_.replies.push_back({each.who, refusal::stopped});
   out_.to_peer.clear();
-  tip_.reset();
+  speculative_.reset();
   agenda_ = nullptr;
   builder_ = nullptr;
   machine_ = service_ = nullptr;

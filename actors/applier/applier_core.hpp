@@ -48,7 +48,7 @@ public:
   [[nodiscard]] applier_output step(Event event, instant now) {
     now_ = now;
     if (!has_work())
-      turn_ = {now, 0};
+      time_slice_ = {now, 0};
     handle(std::move(event));
     return std::exchange(out_, {});
   }
@@ -84,7 +84,7 @@ private:
   void handle(state_built built);
   void receive_part(std::shared_ptr<built_state> part);
   void handle(service_done);
-  void handle(apply_due) { waits_ = waits_for_turn_ = false; }
+  void handle(apply_due) { waits_ = waits_for_time_slice_ = false; }
   void handle(view_released) { views_.note_released(); }
   void handle(held_due);
   void handle(work_on);
@@ -105,7 +105,7 @@ private:
   void advance(take_state_view request);
   void advance(evaluation_workload& block);
   void advance(visit_machines& request);
-  void drop_old_tip();
+  void drop_old_fork();
   void wake_at(instant due);
   void answer(answered_portion<awaiting> portion, bool is_of_replica = false);
   void execute(const entry_view& entry);
@@ -137,14 +137,14 @@ private:
   session_table sessions_;
   command_pieces pieces_; ///< No snapshot or checkpoint is taken while there are any.
   awaited_commands own_;
-  std::optional<tip> tip_; ///< Set only at a leader that has just evaluated requests.
-  tip_policy tip_policy_;
-  bool keeps_tip_ = false; ///< The speculative state outlives the next entries.
+  std::optional<speculative_state> speculative_; ///< Set only at a leader that has just evaluated requests.
+  speculation_policy speculation_;
+  bool keeps_fork_ = false; ///< The speculative state outlives the next entries.
   view_guard views_;
   std::deque<work> work_;
   bool waits_ = false; ///< The applier awaits the service, the disk worker, a part, or its next time slice.
   bool waits_for_part_ = false;
-  bool waits_for_turn_ = false;
+  bool waits_for_time_slice_ = false;
   state_built built_; ///< For the snapshot at the front of `work_`.
   log_index applied_;
   term_number applied_term_;
@@ -158,7 +158,7 @@ private:
   struct {
     instant began;
     std::size_t answer_bytes;
-  } turn_{}; ///< The work done since the applier last yielded its thread.
+  } time_slice_{}; ///< The work done since the applier last yielded its thread.
   instant now_{};
   applier_output out_;
 };

@@ -12,7 +12,7 @@ namespace troupe {
 
 /// While a fork lives, the state copies each part that it changes. In a large state, that slows all writes.
 /// The alternative costs one fork for each block. So a fork is kept only for dense requests, or a small state.
-class tip_policy {
+class speculation_policy {
 public:
   /// Notes that a block's fork is ready at `now`. Forking it and catching up for the first time has taken `cost`.
   void note_block(duration cost, instant now) {
@@ -25,7 +25,7 @@ public:
 
   [[nodiscard]] bool is_dense() const { return is_dense_; }
   /// `state_bytes` is by `state_machine::measure_state`.
-  [[nodiscard]] bool keeps_tip(std::uint64_t state_bytes) const { return is_dense_ || state_bytes < small_state_bytes; }
+  [[nodiscard]] bool keeps_fork(std::uint64_t state_bytes) const { return is_dense_ || state_bytes < small_state_bytes; }
 
 private:
   /// Blocks are dense if their average gap is below this, or below a multiple of their cost.

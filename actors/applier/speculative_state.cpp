@@ -18,21 +18,21 @@ std::size_t bytes_before_last(const evaluate_entries& asked) {
   return asked.proposal_bytes / 32;
 }
 
-bool runs_on_tip(const session_table::stretch& next) {
+bool runs_on_fork(const session_table::stretch& next) {
   using verdict = session_table::verdict;
   return next.what == verdict::next || next.what == verdict::unnumbered || TROUPE_MUTANT(fork_runs_duplicate);
 }
 
 } // namespace
 
-tip::tip(state_machine& machine, origin from, instant now)
+speculative_state::speculative_state(state_machine& machine, origin from, instant now)
     : fork_{machine.fork()}, level_{from.level}, sessions_{std::move(from.sessions)}, pieces_{std::move(from.pieces)},
       epoch_{from.epoch}, last_{from.applied}, forked_at_{now} {
   if (!fork_)
     throw std::logic_error{"it has commands that need evaluation, and no fork"};
 }
 
-void tip::add(const std::vector<entry_batch>& batches) {
+void speculative_state::add(const std::vector<entry_batch>& batches) {
   for (const auto& each : batches)
     if (each.last() > last_) {
       noted_.push_back(each.slice(std::max(each.first(), last_.next()), each.last()));
@@ -40,7 +40,7 @@ void tip::add(const std::vector<entry_batch>& batches) {
     }
 }
 
-bool tip::catch_up(instant now) {
+bool speculative_state::catch_up(instant now) {
   // Within the usual life of a fork, hardly any node leads twice.
   const duration life = TROUPE_MUTANT(fork_outlives_term) ? std::chrono::seconds{60} : least_life;
   if (!ends_at_)
@@ -67,10 +67,10 @@ bool tip::catch_up(instant now) {
   return true;
 }
 
-bool tip::append(const entry_view& entry, const evaluate_entries& asked, entry_block_builder& out,
+bool speculative_state::append(const entry_view& entry, const evaluate_entries& asked, entry_block_builder& out,
                  std::vector<entry_block>& more) {
   last_ = entry.index;
-  if (entry.kind == entry_kind::command && runs_on_tip(sessions_.judge(asked.first.term))
+  if (entry.kind == entry_kind::command && runs_on_fork(sessions_.judge(asked.first.term))
       && fork_->needs_evaluation(entry.content)) {
     evaluate(entry, asked, out, more);
     return true;
@@ -81,14 +81,14 @@ bool tip::append(const entry_view& entry, const evaluate_entries& asked, entry_b
   return false;
 }
 
-std::optional<request_name> tip::name_of(const entry_view& request, const session_table::stretch& next) const {
+std::optional<request_name> speculative_state::name_of(const entry_view& request, const session_table::stretch& next) const {
   if (namer_ != nullptr)
     return namer_->name_of(request.content);
   return next.what == session_table::verdict::next ? std::optional{request_name::of(next.id, next.first)}
                                                    : std::nullopt;
 }
 
-void tip::evaluate(const entry_view& entry, const evaluate_entries& asked, entry_block_builder& out,
+void speculative_state::evaluate(const entry_view& entry, const evaluate_entries& asked, entry_block_builder& out,
                    std::vector<entry_block>& more) {
   const auto term = asked.first.term;
   const auto next = sessions_.judge(term);
@@ -124,7 +124,7 @@ void tip::evaluate(const entry_view& entry, const evaluate_entries& asked, entry
   more.push_back(single_entry(entry_kind::command));
 }
 
-command tip::reach(const entry_view& entry, term_number term, std::int64_t time) {
+command speculative_state::reach(const entry_view& entry, term_number term, std::int64_t time) {
   const auto one = at_level({entry.index, term, time, 0, entry.content, {}, false}, level_);
   if (auto* its_agenda = fork_->effects_and_timers())
     fire_timers(*fork_, *its_agenda, one);
@@ -132,12 +132,12 @@ command tip::reach(const entry_view& entry, term_number term, std::int64_t time)
 }
 
 // The applier stops at an entry that it cannot read, so the fork may ignore it.
-std::optional<command> tip::admit(const entry_view& entry, term_number term, std::int64_t time) {
+std::optional<command> speculative_state::admit(const entry_view& entry, term_number term, std::int64_t time) {
   auto one = reach(entry, term, time);
   if (entry.kind == entry_kind::command) {
     const auto next = sessions_.judge(term);
     sessions_.pass(next, 1);
-    if (runs_on_tip(next))
+    if (runs_on_fork(next))
       return one;
   } else if (entry.kind == entry_kind::mark) {
     if (const auto last = decode_request_name(entry.content))
@@ -158,7 +158,7 @@ std::optional<command> tip::admit(const entry_view& entry, term_number term, std
   return std::nullopt;
 }
 
-void tip::apply(const command& one) {
+void speculative_state::apply(const command& one) {
   dropped_answers_.bytes.clear();
   dropped_answers_.ends.clear();
   dropped_answers_.shared.clear();
@@ -172,7 +172,7 @@ void tip::apply(const command& one) {
 }
 
 // Results go to the log in parts. So the peer's watch covers little more than one request, and log time stays fresh.
-bool evaluation_workload::advance(tip& on, instant now) {
+bool evaluation_workload::advance(speculative_state& on, instant now) {
   constexpr auto longest_part = std::chrono::milliseconds{10};
   if (done.count() > 0 && now - *began_at >= longest_part)
     return true;

@@ -17,7 +17,7 @@
 namespace troupe {
 
 /// Treats each entry as `applier_core` does, but answers nobody.
-class tip {
+class speculative_state {
 public:
   /// A fork that is kept lasts this long, or ten times as long as its fork took.
   static constexpr auto least_life = std::chrono::milliseconds{100};
@@ -38,7 +38,7 @@ public:
   };
 
   /// Throws `std::logic_error` if `machine` has no fork.
-  tip(state_machine& machine, origin from, instant now);
+  speculative_state(state_machine& machine, origin from, instant now);
 
   /// Queues entries that the fork lacks. They are applied only if another request comes.
   void add(const std::vector<entry_batch>& batches);
@@ -99,13 +99,13 @@ private:
 /// A block on its way through the fork.
 struct evaluation_workload {
   /// Evaluates up to the next request. Returns true once `done` is to go to the peer, which sends the rest again.
-  [[nodiscard]] bool advance(tip& on, instant now);
+  [[nodiscard]] bool advance(speculative_state& on, instant now);
 
   evaluate_entries asked;
   entry_iterator next{asked.block.payload.view(), asked.first.index};
   entry_block_builder done = {};
   std::vector<entry_block> more = {}; ///< See `entries_evaluated`.
-  bool has_tip = false;
+  bool has_fork = false;
   std::optional<instant> began_at = {};
   bool is_early = false; ///< See `entries_evaluated`.
 };

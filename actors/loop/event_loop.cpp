@@ -16,7 +16,7 @@ constexpr std::size_t most_messages = 200;
 constexpr std::size_t portion_messages = 8;
 
 /// After this time, each ready actor handles one more portion. Then sockets and timers have their turn.
-constexpr auto most_turn_time = std::chrono::milliseconds{20};
+constexpr auto most_iteration_time = std::chrono::milliseconds{20};
 
 /// Actors may keep each other busy for so many rounds before sockets and timers have their turn.
 constexpr int most_rounds = 16;
@@ -205,7 +205,7 @@ void event_loop::send_due() {
 
 void event_loop::run_jobs() {
   for (int round = 0; round < most_rounds; ++round) {
-    if (round > 0 && !ready_.empty() && sockets_->turn_time() >= most_turn_time)
+    if (round > 0 && !ready_.empty() && sockets_->turn_time() >= most_iteration_time)
       return;
     if (running_.empty())
       running_.swap(ready_);
@@ -224,7 +224,7 @@ void event_loop::run_jobs() {
 bool event_loop::run_one(caf::resumable* job) {
   bool has_more = true;
   for (std::size_t handled = 0; has_more && handled < most_messages; handled += portion_messages) {
-    if (handled > 0 && sockets_->turn_time() >= most_turn_time)
+    if (handled > 0 && sockets_->turn_time() >= most_iteration_time)
       break;
     has_more = job->resume(this, portion_messages) == caf::resumable::resume_later;
   }

@@ -152,10 +152,10 @@ private:
       this->quit(handle_escaped_exception(this, thrown));
     }
     if (!this->finalize() && this->is_end_of_turn_due())
-      end_turn_behind_sockets();
+      end_turn_after_sockets();
   }
 
-  void end_turn_behind_sockets() {
+  void end_turn_after_sockets() {
     if (std::exchange(is_end_deferred_, true))
       return;
     this->loop().defer(this->ctrl(), [this] {

@@ -173,7 +173,7 @@ void sockets::await_wake(std::optional<instant> until) {
   pollfd woken{wake_, POLLIN, 0};
   if (eventfd_t count = 0; ::poll(&woken, 1, milliseconds_until(until)) > 0)
     ::eventfd_read(wake_, &count);
-  turn_began_ = std::chrono::steady_clock::now();
+  iteration_began_ = std::chrono::steady_clock::now();
 }
 
 void sockets::collect_events(std::optional<instant> until) {
@@ -184,7 +184,7 @@ void sockets::collect_events(std::optional<instant> until) {
   while (count < 0 && errno == EINTR);
   events_.assign(room.begin(), room.begin() + std::max(count, 0));
   // The real clock: turns are weighed against election timeouts, and the simulator has no sockets.
-  const auto now = turn_began_ = std::chrono::steady_clock::now();
+  const auto now = iteration_began_ = std::chrono::steady_clock::now();
   if (events_.size() < turn_sockets)
     return priority_due_.reset();
   if (priority_due_ && now < *priority_due_)

@@ -59,7 +59,7 @@ public:
   [[nodiscard]] bool has_flushed() const { return !flushed_.empty(); }
 
   /// Returns the time since the last `wait` woke up.
-  [[nodiscard]] duration turn_time() const { return std::chrono::steady_clock::now() - turn_began_; }
+  [[nodiscard]] duration turn_time() const { return std::chrono::steady_clock::now() - iteration_began_; }
 
   /// Returns the memory of the streams whose other end is unknown: during a TLS handshake, or with `read_little`.
   [[nodiscard]] std::size_t stranger_bytes() const { return stranger_bytes_; }
@@ -139,7 +139,7 @@ private:
   std::uint64_t next_renewed_ = 0;                       ///< The id at which that check resumes.
   io_interface wanted_;
   std::optional<socket_calls> calls_;
-  instant turn_began_;
+  instant iteration_began_;
   std::vector<epoll_event> events_;      ///< Of this turn.
   std::vector<stream*> prioritized_;     ///< Open ones only.
   std::vector<pollfd> priority_polls_;   ///< One for each of them.

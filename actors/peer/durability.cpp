@@ -106,11 +106,11 @@ log_index durability::durable_last() const {
   return end.before();
 }
 
-instant durability::stalls_at(duration patience) const {
+instant durability::stalls_at(duration timeout) const {
   if (pending_.empty())
     return instant::max();
   const auto largest = std::ranges::max_element(pending_, {}, &pending_write::size)->size;
-  return *busy_since() + patience * std::max(largest, 1);
+  return *busy_since() + timeout * std::max(largest, 1);
 }
 
 std::optional<instant> durability::busy_since() const {

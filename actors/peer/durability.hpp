@@ -58,7 +58,7 @@ public:
   /// Returns whether so many replies wait that the oldest are dropped. A leader remembers no more requests than this.
   [[nodiscard]] bool is_congested() const { return held_.size() >= 4096; }
   /// Returns when the disk counts as stalled: after `timeout`, or later for a large entry. An idle disk never stalls.
-  [[nodiscard]] instant stalls_at(duration patience) const;
+  [[nodiscard]] instant stalls_at(duration timeout) const;
   /// Returns since when the disk owes a report; nothing while it is idle.
   [[nodiscard]] std::optional<instant> busy_since() const;
 

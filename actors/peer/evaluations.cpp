@@ -22,7 +22,7 @@ std::optional<raft_event::evaluated> evaluations::advance(log_index fed) {
   const auto& state = peer_.state;
   if (!leads()) {
     results_.clear();
-    mark_ = awaited_ = {};
+    intent_ = awaited_ = {};
   }
   if (watch_ && (!leads() || is_stuck_)) // Its result cannot count any more.
     watch_->abandon();
@@ -31,7 +31,7 @@ std::optional<raft_event::evaluated> evaluations::advance(log_index fed) {
     return std::nullopt;
   if (!results_.empty())
     return take_result(*leading);
-  if ((state.commit < mark_ && !TROUPE_MUTANT(runs_before_intent_commits)) || state.applied < awaited_ || reporter_.is_reporting())
+  if ((state.commit < intent_ && !TROUPE_MUTANT(runs_before_intent_commits)) || state.applied < awaited_ || reporter_.is_reporting())
     return std::nullopt;
   // These blocks use up their session's numbers. So no node sends the request to the next leader, and stops that too.
   // A queue of slow requests must not outlast its clients' deadlines either, or it would keep all others out.
@@ -54,7 +54,7 @@ std::optional<raft_event::evaluated> evaluations::take_result(const leader_log& 
       || (kind == entry_kind::piece && (open >= most_open_pieces || state.is_disk_full)))
     return std::nullopt;
   if (kind == entry_kind::mark)
-    mark_ = state.log.last_index().next();
+    intent_ = state.log.last_index().next();
   auto next = std::move(results_.front());
   results_.pop_front();
   return next;
@@ -82,7 +82,7 @@ void evaluations::send(const held_blocks& held, log_index fed, bool is_overdue) 
   peer_.emit(evaluate_entries{
       epoch_, std::move(uncommitted), held.front(), log_position{term_, log.last_index().next()}, *open_time_,
       state.options.evaluation_limit, state.options.limits.proposal_bytes, held.is_first_resent(),
-      state.options.evaluation_piece_bytes, is_overdue, watch_, held.marks_awaited() >= most_single_marks});
+      state.options.evaluation_piece_bytes, is_overdue, watch_, held.intents_awaited() >= most_single_intents});
 }
 
 void evaluations::handle(entries_evaluated result) {
@@ -112,10 +112,10 @@ void evaluations::handle(const kill_evaluation& order) {
 }
 
 // A short time limit must not depose a leader for a brief delay.
-duration evaluations::patience() const {
+duration evaluations::timeout() const {
   const auto& options = peer_.state.options;
   const auto usual = 2 * options.evaluation_limit;
-  return std::max(watch_ ? std::min<duration>(usual, pulse_patience) : usual, options.times.election_timeout_max);
+  return std::max(watch_ ? std::min<duration>(usual, pulse_timeout) : usual, options.times.election_timeout_max);
 }
 
 void evaluations::tick(duration late) {
@@ -126,10 +126,10 @@ void evaluations::tick(duration late) {
     if (const auto seen = watch_->progress(); std::exchange(progress_, seen) != seen || seen == 0)
       began_at_ = peer_.now;
   const auto taken = peer_.now - *began_at_;
-  if (taken >= patience() && !std::exchange(is_stuck_, true))
+  if (taken >= timeout() && !std::exchange(is_stuck_, true))
     peer_.log(fact::weight::error, "event=evaluation_stuck ms=", taken / std::chrono::milliseconds{1},
               " why=\"a script or another request cannot be interrupted\"");
-  if (taken < patience() + last_grace)
+  if (taken < timeout() + last_grace)
     return;
   began_at_.reset();
   peer_.emit(fatal_error{"a script or another request has not ended, and cannot be interrupted. It has had no effect, "

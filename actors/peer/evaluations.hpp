@@ -19,11 +19,11 @@ public:
   /// How long the applier may stay stuck before the node stops.
   static constexpr auto last_grace = std::chrono::seconds{10};
   /// How long a state machine that uses its `evaluation_watch` may go without a pulse.
-  static constexpr auto pulse_patience = std::chrono::seconds{2};
+  static constexpr auto pulse_timeout = std::chrono::seconds{2};
   /// So many pieces may await a quorum or the leader's disk. One long write would look like a disk that hangs.
   static constexpr std::uint64_t most_open_pieces = 4;
   /// Each intent record takes a commit. After a block has awaited this many, the next record covers all its requests.
-  static constexpr std::uint64_t most_single_marks = 16;
+  static constexpr std::uint64_t most_single_intents = 16;
 
   explicit evaluations(peer_context& peer) : peer_{peer} {}
 
@@ -46,14 +46,14 @@ private:
   [[nodiscard]] bool leads() const { return peer_.core.is_leader() && peer_.state.term() == term_; }
   [[nodiscard]] std::optional<raft_event::evaluated> take_result(const leader_log& leading);
   void send(const held_blocks& held, log_index fed, bool is_overdue);
-  [[nodiscard]] duration patience() const;
+  [[nodiscard]] duration timeout() const;
 
   peer_context& peer_;
   std::uint64_t epoch_ = 0;
   term_number term_;                          ///< The term of the last block that was sent.
   std::optional<std::int64_t> open_time_;     ///< That block's log time, until the applier has answered.
   std::deque<raft_event::evaluated> results_; ///< They wait for room among the uncommitted entries.
-  log_index mark_;                            ///< Evaluation waits until this intent record is committed.
+  log_index intent_;                            ///< Evaluation waits until this intent record is committed.
   log_index awaited_;                         ///< Evaluation waits until this entry is applied.
   std::shared_ptr<evaluation_watch> watch_;   ///< Of the open block; may be null.
   std::uint64_t progress_ = 0;                ///< As last seen there.

@@ -17,14 +17,14 @@ bool holds_commands(const std::vector<entry_batch>& batches) {
 
 } // namespace
 
-void follower::hear_leader(peer_id id) {
+void follower::note_leader_contact(peer_id id) {
   const auto runs_earlier = [&](peer_id each) {
     return each < peer_.self && each != id && peer_.members().is_voter(each);
   };
   if (peer_.leader != id)
     peer_.watch.follow(id, static_cast<unsigned>(std::ranges::count_if(peer_.members().members(), runs_earlier)));
   peer_.set_leader(id);
-  heard_at_ = peer_.now;
+  leader_contact_at_ = peer_.now;
   peer_.timer.restart(peer_.now);
 }
 
@@ -68,7 +68,7 @@ void follower::append(const append_entries& request, append_reply reply) {
 
 // Leader stickiness only prevents needless elections. No read relies on it: each needs a quorum's reply or promise.
 bool follower::is_loyal() const {
-  return heard_at_ && peer_.now - *heard_at_ < peer_.options.times.election_timeout_min
+  return leader_contact_at_ && peer_.now - *leader_contact_at_ < peer_.options.times.election_timeout_min
       && !peer_.watch.is_dead(peer_.now);
 }
 

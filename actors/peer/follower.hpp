@@ -11,7 +11,7 @@ public:
   explicit follower(raft_state& peer) : peer_{peer} {}
 
   /// Called for each message from the leader of the present term.
-  void hear_leader(peer_id id);
+  void note_leader_contact(peer_id id);
   /// Appends the new entries, and sends `reply`. The caller has prepared it as a refusal.
   void append(const append_entries& request, append_reply reply);
   /// Returns whether the leader was in contact recently. The follower then refuses votes (thesis 4.2.3).
@@ -22,7 +22,7 @@ public:
 
 private:
   raft_state& peer_;
-  std::optional<instant> heard_at_;
+  std::optional<instant> leader_contact_at_;
 };
 
 } // namespace troupe::role

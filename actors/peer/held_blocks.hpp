@@ -20,15 +20,15 @@ public:
   [[nodiscard]] bool is_first_resent() const { return blocks_.front().is_resent; }
   [[nodiscard]] instant first_held_at() const { return blocks_.front().since; }
   /// Returns for how many intent records the first block has waited.
-  [[nodiscard]] std::uint64_t marks_awaited() const { return marks_ - blocks_.front().marks_before; }
+  [[nodiscard]] std::uint64_t intents_awaited() const { return intents_ - blocks_.front().intents_before; }
 
-  void note_mark() { ++marks_; }
+  void note_mark() { ++intents_; }
 
   void push(entry_block block, bool has_requests, instant now) {
     count_ += block.count;
     bytes_ += block.payload.size();
     const bool was_sent_before = is_resent(block);
-    blocks_.push_back({std::move(block), has_requests, was_sent_before, now, marks_});
+    blocks_.push_back({std::move(block), has_requests, was_sent_before, now, intents_});
   }
 
   /// Removes the first `count` entries of the first block.
@@ -51,13 +51,13 @@ private:
     bool has_requests;
     bool is_resent; ///< Its header may have left already.
     instant since;
-    std::uint64_t marks_before;
+    std::uint64_t intents_before;
   };
 
   std::deque<held> blocks_;
   std::uint64_t count_ = 0;
   std::size_t bytes_ = 0;
-  std::uint64_t marks_ = 0;
+  std::uint64_t intents_ = 0;
 };
 
 } // namespace troupe

@@ -35,7 +35,7 @@ void leader::end(refusal why) {
 std::optional<refusal> leader::propose(entry_block block, bool has_requests) {
   if (proposed_bytes(block) > peer_.options.limits.proposal_bytes)
     return refusal::too_large;
-  if ((!log_.can_accept(block) && !TROUPE_MUTANT(unbounded_uncommitted)) || !has_room_at_quorum())
+  if ((!log_.can_accept(block) && !TROUPE_MUTANT(unbounded_uncommitted)) || !has_disk_space_at_quorum())
     return refusal::busy;
   if (!keep_time())
     return refusal::no_leader;
@@ -49,7 +49,7 @@ void leader::handle(const raft_event::evaluated& event) {
 }
 
 // Otherwise clients would wait for as long as disks are full. With no full disk, `tick` notices a lost quorum.
-bool leader::has_room_at_quorum() const {
+bool leader::has_disk_space_at_quorum() const {
   const auto has_room = [this](peer_id id) {
     return id == peer_.self || (!followers_.at(id).is_disk_full && is_connected(followers_.at(id)));
   };
@@ -74,10 +74,10 @@ void leader::flush(instant lease_time) {
   flushes_ = true;
   const bool takes_lease = reads_.has_fresh() && may_lease();
   const bool is_leased = takes_lease && read_lease_.holds(lease_time);
-  has_news_ = (!is_leased || read_lease_.is_renewal_due(lease_time)) && reads_.open_round(own_term_commit());
-  if (has_news_ && takes_lease)
+  has_update_ = (!is_leased || read_lease_.is_renewal_due(lease_time)) && reads_.open_round(own_term_commit());
+  if (has_update_ && takes_lease)
     read_lease_.request(reads_.round(), lease_time);
-  if (has_news_)
+  if (has_update_)
     confirm_reads(); // A leader alone is its own quorum.
   if (is_leased) {
     peer_.counters.lease_reads += reads_.size();
@@ -95,8 +95,8 @@ bool leader::may_lease() const {
 bool leader::finish_step() {
   const bool writes = std::exchange(flushes_, false) || peer_.disk.has_more_than_entries(peer_.vote);
   auto entries = writes ? peer_.disk.unwritten() : std::vector<entry_batch>{};
-  if (std::exchange(has_news_, false) || peer_.out.commit_advanced || !entries.empty()) {
-    peer_.out.news = {lease_until(), peer_.commit, peer_.log.last_index(), reads_.round(), std::move(entries)};
+  if (std::exchange(has_update_, false) || peer_.out.commit_advanced || !entries.empty()) {
+    peer_.out.news = {send_deadline(), peer_.commit, peer_.log.last_index(), reads_.round(), std::move(entries)};
     peer_.out.news->is_idle = is_idle();
     peer_.out.news->time_base = peer_.clock.base();
     peer_.out.news->read_lease = read_lease_.length_for(reads_.round());
@@ -134,7 +134,7 @@ void leader::restart_replicator(peer_id id) {
     peer_.info("event=replicator_restarted follower=", id);
     ++found->second.incarnation;
     found->second.probe_from = peer_.log.last_position();
-    has_news_ = peer_.out.followers_changed = true;
+    has_update_ = peer_.out.followers_changed = true;
   }
 }
 
@@ -203,7 +203,7 @@ void leader::confirm_reads() {
 
 // Replicators send nothing after this time, so a leader whose disk hangs is replaced. A full disk does not count:
 // the leader still answers reads, and transfers leadership as soon as a follower has disk space.
-instant leader::lease_until() const {
+instant leader::send_deadline() const {
   const auto usual = peer_.now + peer_.options.times.election_timeout_min;
   return peer_.is_disk_full ? usual : std::min(usual, peer_.disk_stalls_at());
 }
@@ -247,7 +247,7 @@ next_role leader::tick(bool was_paused) {
   looks_at_ = is_idle() ? next_idle_beat(now, times.idle_heartbeat) : now + times.heartbeat;
   // A leader that no quorum answers steps down (thesis 6.2).
   const bool has_quorum = at_quorum(&follower_progress::sent_at, now) > now - times.election_timeout_max;
-  if (const bool is_stalled = now >= lease_until(); is_stalled || (!has_quorum && !TROUPE_MUTANT(no_check_quorum))) {
+  if (const bool is_stalled = now >= send_deadline(); is_stalled || (!has_quorum && !TROUPE_MUTANT(no_check_quorum))) {
     peer_.warn("event=step_down reason=", was_paused ? "paused" : is_stalled ? "disk_stalled" : "no_quorum");
     return {next_role::follower};
   }
@@ -262,7 +262,7 @@ next_role leader::tick(bool was_paused) {
   static_cast<void>(keep_time());
   for (auto& [id, one] : followers_)
     one.clock.error = peer_.clock.error_of(id, now);
-  has_news_ = true;
+  has_update_ = true;
   advance_transfer();
   return {};
 }

@@ -42,7 +42,7 @@ public:
   [[nodiscard]] std::optional<refusal> read(const raft_event::read& request);
   void flush(instant lease_time);
   /// Sets or corrects log time. Returns false while commands must wait for that.
-  [[nodiscard]] bool keep_time() { return time_.keep(!is_handing_over() && has_room_at_quorum()); }
+  [[nodiscard]] bool keep_time() { return time_.keep(!is_handing_over() && has_disk_space_at_quorum()); }
   /// Ends each step, and makes the update for the replicators. Returns whether the new entries are written now.
   [[nodiscard]] bool finish_step();
 
@@ -91,9 +91,9 @@ private:
   [[nodiscard]] bool may_lease() const;
   [[nodiscard]] bool is_connected(const follower_progress& one) const;
   [[nodiscard]] bool is_idle() const;
-  [[nodiscard]] bool has_room_at_quorum() const;
+  [[nodiscard]] bool has_disk_space_at_quorum() const;
   [[nodiscard]] std::optional<log_index> own_term_commit() const;
-  [[nodiscard]] instant lease_until() const;
+  [[nodiscard]] instant send_deadline() const;
 
   [[nodiscard]] peer_id successor(peer_id wanted, bool needs_all_entries = true, peer_id after = nobody) const;
   void advance_transfer();
@@ -118,7 +118,7 @@ private:
   log_index recent_commit_ = before_term_; ///< Taken anew each election timeout. A follower that has it has caught up.
   instant recent_commit_at_ = peer_.now;
   std::optional<transfer> transfer_;
-  bool has_news_ = true; ///< This step sends the replicators an update.
+  bool has_update_ = true; ///< This step sends the replicators an update.
   bool flushes_ = true;
 };
 

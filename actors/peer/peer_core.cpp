@@ -50,7 +50,7 @@ void peer_core::pass_on(raft_output& out) {
   if (out.commit_advanced)
     feed_.feed();
   if (const auto& members = state_.history.committed();
-      std::exchange(told_version_, members.version) != members.version) {
+      std::exchange(reported_version_, members.version) != members.version) {
     peer_.emit(members);
     ++members_reported_;
   }
@@ -256,7 +256,7 @@ void peer_core::handle(forward_reply&& reply) {
 // -- members ---------------------------------------------------------------------------------------------------------
 
 void peer_core::handle(const linked_members& linked) {
-  told_version_.reset(); // The founders' disks become known without a new version.
+  reported_version_.reset(); // The founders' disks become known without a new version.
   run_raft(linked);
   tick_levels();
 }
@@ -273,8 +273,8 @@ void peer_core::handle(change_asked&& asked) {
   asked.request.index = state_.commit;
   // A caller that waits for members needs an early reply that names the lagging one.
   const bool only_waits = asked.request.what == change_request::kind::catch_up;
-  const auto patience = only_waits ? state_.options.times.election_timeout_min : state_.options.client_deadline;
-  changes_.add(asked.asker, std::move(asked.request), peer_.now + patience);
+  const auto timeout = only_waits ? state_.options.times.election_timeout_min : state_.options.client_deadline;
+  changes_.add(asked.asker, std::move(asked.request), peer_.now + timeout);
   ask_for_changes();
 }
 

@@ -193,7 +193,7 @@ bool raft::accept_leader(const envelope& about, bool is_well_formed) {
   if (about.term < peer_.term())
     return true;
   adopt_higher_term(about);
-  role_.emplace<role::follower>(peer_).hear_leader(about.from);
+  role_.emplace<role::follower>(peer_).note_leader_contact(about.from);
   const auto [term, at] = std::exchange(last_heard_, {about.term, peer_.now});
   auto& longest = peer_.counters.longest_leader_silence;
   longest = term == about.term ? std::max(longest, peer_.now - at) : duration::zero();

@@ -33,7 +33,7 @@ public:
   void note_installed(const snapshot_mark& what);
 
   /// Returns whether the disk had no space for a snapshot that is still due.
-  [[nodiscard]] bool lacks_room() const { return pause_for_room_ != duration{}; }
+  [[nodiscard]] bool lacks_room() const { return disk_full_pause_ != duration{}; }
 
   /// Returns when the next no-op is due; `instant::max()` if none is.
   [[nodiscard]] instant deadline() const { return no_op_due_; }
@@ -82,7 +82,7 @@ private:
   bool has_ample_space_ = false;
   instant is_recent_until_ = instant::min(); ///< Of the last snapshot that this peer wrote.
   instant retries_at_{};
-  duration pause_for_room_{};
+  duration disk_full_pause_{};
   std::map<peer_id, sending> sending_;
 };
 

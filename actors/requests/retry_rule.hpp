@@ -53,22 +53,22 @@ public:
   /// An answer or a new leader has come, so the wait begins with the first patience.
   void note_progress(instant now) {
     begin_wait(now);
-    patience_ = first_;
+    timeout_ = first_;
   }
   /// The leader has spent so long on an evaluation, and could not answer.
   void postpone(duration by) { silent_since_ += by; }
   [[nodiscard]] instant silent_since() const { return silent_since_; }
   /// Returns when what was sent counts as lost.
-  [[nodiscard]] instant lost_at() const { return silent_since_ + patience_; }
+  [[nodiscard]] instant lost_at() const { return silent_since_ + timeout_; }
   /// It is sent again. A slow cluster must not get ever more work, so the next wait is longer.
-  void note_loss() { patience_ = std::min(2 * patience_, longest_); }
+  void note_loss() { timeout_ = std::min(2 * timeout_, longest_); }
 
 private:
   static constexpr auto pause_after_refusal = std::chrono::milliseconds{10};
 
   duration first_;
   duration longest_;
-  duration patience_ = first_;
+  duration timeout_ = first_;
   instant silent_since_{};
   instant sends_at_{};
 };

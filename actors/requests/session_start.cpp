@@ -18,8 +18,8 @@ bool has_session_entry(const entry_batch& batch) {
 } // namespace
 
 // Even an uncommitted session entry proves the level: its sender knew that the level was committed.
-session_start::session_start(versioned_level promised, const recovered_group& log, duration patience)
-    : patience_{patience} {
+session_start::session_start(versioned_level promised, const recovered_group& log, duration timeout)
+    : timeout_{timeout} {
   if (has_feature(level_in(promised), feature::node_sessions))
     phase_ = std::ranges::any_of(log.tail, has_session_entry) ? phase::numbered : phase::unknown;
 }
@@ -30,7 +30,7 @@ void session_start::step(feature_level in_force, bool has_leader, instant now) {
     phase_ = phase::numbered;
   if (phase_ != phase::unknown)
     return;
-  waits_until_ = has_leader ? std::min(waits_until_, now + patience_) : instant::max();
+  waits_until_ = has_leader ? std::min(waits_until_, now + timeout_) : instant::max();
   if (now >= waits_until_)
     phase_ = phase::unnumbered;
 }

@@ -16,15 +16,15 @@ public:
     numbered,
   };
 
-  /// Under a leader, commands wait for at most `patience`.
-  session_start(versioned_level promised, const recovered_group& log, duration patience);
+  /// Under a leader, commands wait for at most `timeout`.
+  session_start(versioned_level promised, const recovered_group& log, duration timeout);
 
   void step(feature_level in_force, bool has_leader, instant now);
   [[nodiscard]] phase present() const { return phase_; }
 
 private:
   phase phase_ = phase::unnumbered;
-  duration patience_;
+  duration timeout_;
   instant waits_until_ = instant::max();
 };
 

@@ -145,7 +145,7 @@ void coordinator::submit_step(operation_tag tag, mover::request step) {
                   shared_bytes{std::move(step.content)},
                   0,
                   {},
-                  now_ + options_.moves.patience});
+                  now_ + options_.moves.timeout});
   wants_flush_ = true;
 }
 
@@ -291,7 +291,7 @@ std::string coordinator::why_not_now(const shard_change& change, const std::set<
       if (picture_.is_full(*map_, id))
         return "group " + text(id) + " has a member whose memory or disk is full; troupe status names it";
       if (change.shard < map_->owners.size())
-        if (auto why = picture_.why_no_room(*map_, change.shard, {0, map_->owners[change.shard], id}); !why.empty())
+        if (auto why = picture_.why_no_memory(*map_, change.shard, {0, map_->owners[change.shard], id}); !why.empty())
           return why;
       for (const auto& member : to->second.members)
         targets.push_back(member.id);

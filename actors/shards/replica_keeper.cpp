@@ -77,7 +77,7 @@ public:
           match_loans();
         },
         [this](room_due) {
-          waits_for_room_ = false;
+          waits_for_disk_space_ = false;
           match_replicas();
         },
         [this](const replica_made& m) { adopt(m); },
@@ -164,7 +164,7 @@ private:
   }
 
   void match_replicas() {
-    if (is_stopping_ || waits_for_room_ || !map_)
+    if (is_stopping_ || waits_for_disk_space_ || !map_)
       return;
     guarded([this] {
       auto& directory = *parts_.directory;
@@ -218,7 +218,7 @@ private:
     if (pause_ == duration{})
       send(parts_.shard_actor, disk_room{true});
     pause_ = next_pause_for_room(pause_);
-    waits_for_room_ = true;
+    waits_for_disk_space_ = true;
     delayed_send(this, pause_, room_due{});
   }
 
@@ -228,7 +228,7 @@ private:
   std::map<shard_id, loan> loans_;
   log_throttle logged_;
   duration pause_{}; ///< After the last try. 0 unless that found no room.
-  bool waits_for_room_ = false;
+  bool waits_for_disk_space_ = false;
   bool is_stopping_ = false;
 };
 

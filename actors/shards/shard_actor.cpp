@@ -83,7 +83,7 @@ public:
         [this](const level_report& m) { send(root_, m); },
         [this](const ticket_shown& m) { send(root_, m); },
         [this](const replica_made& m) { add_replica(m); },
-        [this](const disk_room& m) { keeper_lacks_room_ = m.is_full; },
+        [this](const disk_room& m) { keeper_lacks_disk_space_ = m.is_full; },
         [this](const root_attached& m) {
           keeper_ = m.keeper;
           root_ = m.root;
@@ -264,7 +264,7 @@ private:
         .then(
             [this, asker](peer_state& root) {
               root.events.insert(root.events.end(), events_.all().begin(), events_.all().end());
-              if (keeper_lacks_room_)
+              if (keeper_lacks_disk_space_)
                 add_full_disk(root.full_disks, root.id);
               add_progress(no_group, std::make_shared<peer_state>(core_.node_state(std::move(root))), asker);
             },
@@ -411,7 +411,7 @@ private:
         send(link->second, make_forward(self_, each.to, forwarded::shard_status{each.bytes}));
     for (auto& each : out.sends)
       transmit(std::move(each));
-    deliver_news(std::move(out.news));
+    deliver_updates(std::move(out.news));
     deliver_outcomes(std::move(out.outcomes));
     for (auto& [asker, result] : out.results)
       askers_.extract(asker).mapped()(std::move(result));
@@ -472,7 +472,7 @@ private:
       send(this, submission_refused{batch.number, 0, refusal::no_leader});
   }
 
-  void deliver_news(shard_news news) {
+  void deliver_updates(shard_news news) {
     if (news.view)
       view_ = news.view;
     if (client_ && !news.empty())
@@ -545,7 +545,7 @@ private:
   shard_client client_;
   std::shared_ptr<const shard_view> view_;
   std::map<group_id, replica_made> replicas_;
-  bool keeper_lacks_room_ = false;
+  bool keeper_lacks_disk_space_ = false;
   std::set<group_id> measuring_; ///< The replicas that a `host_meter` is visiting.
   std::map<peer_id, raft_actor> links_;
   std::unordered_map<std::uint64_t, std::shared_ptr<awaited_outcome>> calls_;

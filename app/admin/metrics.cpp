@@ -55,7 +55,7 @@ metric_value age_of_last_backup(from s) {
 // clang-format off
 #define READ(value) [](from s) -> metric_value { return value; }
 
-constexpr metric_row<metric_source> metric_rows[] = {
+constexpr metric_spec<metric_source> metric_specs[] = {
     {"connected_clients", "clients:connected_clients", "Connections of Redis clients.", READ(s.status.clients)},
     {"max_clients", "clients:maxclients", "The limit for connections.", READ(s.status.max_clients)},
     {"blocked_clients", "clients:blocked_clients", "Clients in a blocking command.", READ(s.status.blocked_clients)},
@@ -118,11 +118,11 @@ constexpr metric_row<metric_source> metric_rows[] = {
 
 void append_info_metrics(std::string& out, std::string_view section, const metric_source& source) {
   append_info_rows(out, section, node_metrics(), source.status);
-  append_info_rows(out, section, metric_rows, source);
+  append_info_rows(out, section, metric_specs, source);
 }
 
 std::string metrics_text(const metric_source& source) {
-  return prometheus_text(node_metrics(), source.status) + prometheus_text(metric_rows, source);
+  return prometheus_text(node_metrics(), source.status) + prometheus_text(metric_specs, source);
 }
 
 } // namespace troupe::resp

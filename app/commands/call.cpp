@@ -112,7 +112,7 @@ void call::require_growth(std::uint64_t bytes) const {
     require_memory(bytes);
 }
 
-void call::require_room_for_deadline(std::string_view key) const {
+void call::require_budget_for_deadline(std::string_view key) const {
   if (db.find(key)->deadline() == 0)
     require_growth(kv::record::bytes_of_deadline + key.size());
 }
@@ -132,7 +132,7 @@ void call::check_work() const {
     for (const auto each : arguments)
       note_named(element_work + each.size());
     std::unordered_set<const kv::record*> seen;
-    for (const auto& each : find_keys(limited_row_->key_specs(), arguments).value_or(std::vector<found_key>{}))
+    for (const auto& each : find_keys(limited_spec_->key_specs(), arguments).value_or(std::vector<found_key>{}))
       if (const auto* found = db.find(each.key); found != nullptr && seen.insert(found).second)
         note_named(work_of(*found));
   }

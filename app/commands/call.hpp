@@ -91,7 +91,7 @@ public:
   /// Does the same from `feature::strict_memory_budget` on, for a command that Redis allows with full memory.
   void require_growth(std::uint64_t bytes) const;
   /// Does that for a deadline of `key`, which must be there.
-  void require_room_for_deadline(std::string_view key) const;
+  void require_budget_for_deadline(std::string_view key) const;
 
   /// A string's bytes; nothing if there is no such key. Throws `refused` if it is of another type. Valid until the next
   /// change.
@@ -158,11 +158,11 @@ public:
   /// The work for one element of a value, beside its bytes.
   static constexpr std::uint64_t element_work = 32;
   /// Turns the limit of `spend` on. `row` locates the command's keys.
-  void limit_work(const command& row) { limited_row_ = &row; }
+  void limit_work(const command& row) { limited_spec_ = &row; }
   /// Makes `spend` refuse any work: the command's transaction has reached its limit.
   void forbid_work() { is_work_forbidden_ = true, allowed_ = 0; }
   [[nodiscard]] std::uint64_t spent() const { return spent_; }
-  [[nodiscard]] bool is_work_limited() const { return limited_row_ != nullptr; }
+  [[nodiscard]] bool is_work_limited() const { return limited_spec_ != nullptr; }
   /// Counts work in bytes. Throws `refused` once that is far more than the arguments and the values of the keys.
   /// A handler whose cost can be a product of its inputs calls this, before it changes anything.
   void spend(std::uint64_t work) const {
@@ -180,7 +180,7 @@ private:
 
   void check_work() const;
 
-  const command* limited_row_ = nullptr;
+  const command* limited_spec_ = nullptr;
   bool is_work_forbidden_ = false;
   mutable std::uint64_t spent_ = 0;
   mutable std::uint64_t allowed_ = free_work;

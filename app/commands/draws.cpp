@@ -31,13 +31,13 @@ draw_options draw_options_of(const call& c, std::string_view with_values) {
   return options;
 }
 
-void say_drawn(call& c, const draw_options& options, std::uint64_t size,
+void reply_drawn(call& c, const draw_options& options, std::uint64_t size,
                const std::function<void(std::uint64_t)>& say) {
   const bool may_repeat = options.count < 0;
   const auto wanted = static_cast<std::uint64_t>(may_repeat ? -options.count : options.count);
   const auto count = size == 0 ? 0 : may_repeat ? wanted : std::min(wanted, size);
   const bool in_pairs = options.with_values && c.reply.resp3();
-  const auto say_one = [&](std::uint64_t place) {
+  const auto reply_one = [&](std::uint64_t place) {
     if (in_pairs)
       c.reply.array(2);
     say(place);
@@ -47,12 +47,12 @@ void say_drawn(call& c, const draw_options& options, std::uint64_t size,
   c.reply.array(options.with_values && !in_pairs ? 2 * count : count);
   if (!may_repeat) {
     for (const auto place : c.draw_different(count, size))
-      say_one(place);
+      reply_one(place);
     return;
   }
   const auto before = c.reply.out().size();
   for (auto left = count; left > 0; --left) {
-    say_one(c.draw(size));
+    reply_one(c.draw(size));
     if (c.reply.out().size() - before > kv::max_answer_bytes)
       call::refuse(reply_too_long);
   }

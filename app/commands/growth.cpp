@@ -174,7 +174,7 @@ changed_strings measure_changed_strings(const kv::databases& all, std::span<cons
   return changed;
 }
 
-std::uint64_t room_left_in(kv::databases& all) {
+std::uint64_t budget_left_in(kv::databases& all) {
   const auto most = all.context().most_live_bytes;
   return most - std::min(most, all.live_bytes());
 }
@@ -182,7 +182,7 @@ std::uint64_t room_left_in(kv::databases& all) {
 } // namespace
 
 bool has_room_for(kv::databases& all, std::uint64_t bytes) {
-  if (bytes <= room_left_in(all))
+  if (bytes <= budget_left_in(all))
     return true;
   all.context().lacks_room = all.context().is_refused = true;
   return false;
@@ -190,7 +190,7 @@ bool has_room_for(kv::databases& all, std::uint64_t bytes) {
 
 std::string cannot_fit(kv::databases& all, std::uint64_t bytes) {
   return std::string{out_of_memory}.append(before_needed_bytes) + std::to_string(bytes) + " bytes, and at most "
-      + std::to_string(room_left_in(all)) + " fit; nothing was done";
+      + std::to_string(budget_left_in(all)) + " fit; nothing was done";
 }
 
 std::uint64_t bytes_needed_by(std::string_view reply) {
@@ -205,7 +205,7 @@ bool may_add_more(const planned_write& write, std::uint64_t bytes) {
   return copies_values(write.row->name) || highest_offset_of(write) + most_added_by(write) > bytes;
 }
 
-std::uint64_t room_to_begin(const command& row, command_words arguments, feature_level level) {
+std::uint64_t budget_to_begin(const command& row, command_words arguments, feature_level level) {
   constexpr std::uint64_t negligible_bytes = std::uint64_t{16} << 10;
   constexpr std::size_t negligible_arguments = 256;
   const auto bytes = bytes_of_arguments(arguments);
@@ -226,7 +226,7 @@ bool fit_together(kv::databases& all, std::span<const planned_write> writes,
   if (context.most_live_bytes == kv::apply_context::no_bound)
     return true;
   // Any replica may hold a view now. One value's copy is allowed, as for a single command.
-  const auto room = room_left_in(all);
+  const auto room = budget_left_in(all);
   const auto changed = measure_changed_strings(all, writes);
   const auto spare = spare_copied_bytes + changed.largest_bytes;
   if (changed.bytes > room + spare)
@@ -236,7 +236,7 @@ bool fit_together(kv::databases& all, std::span<const planned_write> writes,
   // Deletions run whatever the room, and trying them would only cost memory.
   if (std::ranges::none_of(writes, [&](const planned_write& each) {
         return each.row->takes_memory() || adds_field_deadlines(each.row->name)
-            || room_to_begin(*each.row, each.arguments, context.level) != 0
+            || budget_to_begin(*each.row, each.arguments, context.level) != 0
             || (has_feature(context.level, feature::strict_memory_budget) && may_grow_a_key(each.row->name));
       }))
     return true;
@@ -252,7 +252,7 @@ bool fit_together(kv::databases& all, std::span<const planned_write> writes,
   } catch (const fork_abandoned&) {
     return false;
   }
-  return !trial.is_past_room() && !budget.is_spent();
+  return !trial.is_over_budget() && !budget.is_spent();
 }
 
 } // namespace troupe::commands

@@ -31,7 +31,7 @@ inline constexpr std::uint64_t spare_copied_bytes = std::uint64_t{4} << 20;
 
 /// Returns the bytes that a write must have room for before it begins; 0 if the margin covers it.
 /// A handler whose effect can be far larger than its arguments calls `call::require_memory`, too.
-[[nodiscard]] std::uint64_t room_to_begin(const command& row, command_words arguments, feature_level level);
+[[nodiscard]] std::uint64_t budget_to_begin(const command& row, command_words arguments, feature_level level);
 
 /// A write whose arguments its row accepts.
 struct planned_write {

@@ -64,7 +64,7 @@ bool scans_without_values(command_words arguments) {
   return static_cast<bool>(rest.take({"novalues"}));
 }
 
-void say_scanned(call& c, std::uint64_t next, std::uint64_t items, std::string_view found) {
+void reply_scanned(call& c, std::uint64_t next, std::uint64_t items, std::string_view found) {
   c.reply.array(2);
   c.reply.bulk(std::to_string(next));
   c.reply.array(items);

@@ -35,6 +35,6 @@ struct scan_options {
 [[nodiscard]] bool scans_without_values(command_words arguments);
 
 /// The reply: the next cursor, and `items` replies that were written to `found`.
-void say_scanned(call& c, std::uint64_t next, std::uint64_t items, std::string_view found);
+void reply_scanned(call& c, std::uint64_t next, std::uint64_t items, std::string_view found);
 
 } // namespace troupe::commands

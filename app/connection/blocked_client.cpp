@@ -40,7 +40,7 @@ public:
       caching->waiter.reset();
       caching->order().end_wait();
       if (!invalidation_.empty()) {
-        caching->order().hold_behind(connection.requests.replies().next_sequence() - 1);
+        caching->order().hold_after(connection.requests.replies().next_sequence() - 1);
         caching->order().add(std::move(invalidation_), change_cause::own);
       }
     }
@@ -89,7 +89,7 @@ private:
 };
 
 /// A shard's invalidations may overtake the reply to a blocking read. So its keys are invalidated again behind it.
-std::string invalidation_behind(const connection_call& c) {
+std::string invalidation_after(const connection_call& c) {
   if (!c.connection.client.caching || !c.connection.node.shards || !c.row.has(commands::readonly))
     return {};
   std::vector<std::string_view> keys;
@@ -112,7 +112,7 @@ dispatch_result submit_blocking(const connection_call& c) {
     note_waiter(c.connection, command.who());
     if (const auto store = c.connection.requests.store(); c.connection.waited_at.insert(store).second)
       c.connection.node.waiters[store].insert(c.connection.client.who.id);
-    return std::make_unique<blocked_client>(std::move(command), invalidation_behind(c));
+    return std::make_unique<blocked_client>(std::move(command), invalidation_after(c));
   });
 }
 

@@ -245,7 +245,7 @@ void connection::use_outcome(const operation_outcome& ended) {
     if (const auto denied = commands::take_denial(answer))
       log_denial(state_.node, state_.client, {denied->reason, std::string{denied->object}, {}}, state_.client.as.user,
                  "lua");
-  if (answer.starts_with('-') && commands::is_failed_guard(answer)) [[unlikely]]
+  if (answer.starts_with('-') && commands::is_failed_precondition(answer)) [[unlikely]]
     state_.actions.emplace_back(client_action::log_failed_guard{});
   if (const auto query = commands::query_for_log(answer); query && sequence != pipeline::preparation_sequence
       && state_.requests.replies().at(sequence).what == reply_queue::awaits::query)
@@ -254,7 +254,7 @@ void connection::use_outcome(const operation_outcome& ended) {
     step_pending(pending_command::answered{with_shared_parts(ended), {}, ended.store, ended.is_relayed});
   else if (is_for_pending(sequence))
     step_pending(pending_command::answered{answer, {}, ended.store, ended.is_relayed});
-  else if (state_.client.subscribed.empty() || !hold_behind_own_message(state_, sequence, answer))
+  else if (state_.client.subscribed.empty() || !hold_after_own_message(state_, sequence, answer))
     state_.requests.complete(sequence, answer, ended.shared);
 }
 

@@ -14,9 +14,9 @@ namespace troupe::resp {
 
 namespace {
 
-constexpr auto between_room_requests = std::chrono::milliseconds{50};
-/// Shorter than `uploads::patience`, so that an uploaded value is still there.
-constexpr auto longest_wait_for_room = std::chrono::seconds{25};
+constexpr auto between_budget_requests = std::chrono::milliseconds{50};
+/// Shorter than `uploads::timeout`, so that an uploaded value is still there.
+constexpr auto longest_wait_for_budget = std::chrono::seconds{25};
 /// The smallest margin holds a write of this size.
 constexpr std::int64_t least_large_write_bytes = std::int64_t{256} << 10;
 
@@ -41,7 +41,7 @@ bool is_eviction_off(const node_state& node) {
 class large_write final : public pending_command {
 public:
   large_write(const connection_call& c, std::string entry) : entry_{std::move(entry)} {
-    gives_up_at_ = c.connection.node.now + longest_wait_for_room;
+    gives_up_at_ = c.connection.node.now + longest_wait_for_budget;
     for (const auto& each :
          commands::find_keys(c.row.key_specs(), c.arguments).value_or(std::vector<commands::found_key>{}))
       if ((each.flags & commands::key_flag::ow) == 0)
@@ -50,7 +50,7 @@ public:
 
   output step(const event& what, connection_state& connection) override {
     if (asks_at_ && (std::holds_alternative<woken>(what) || std::holds_alternative<dismissed>(what)))
-      return ask_for_room(connection);
+      return request_budget(connection);
     const auto* answer = std::get_if<answered>(&what);
     if (answer == nullptr)
       return {};
@@ -80,14 +80,14 @@ private:
     refusal_ = reply;
     needed_bytes_ = commands::bytes_needed_by(reply);
     if (needed_bytes_ != 0)
-      return ask_for_room(connection);
+      return request_budget(connection);
     // A cache is full only while its eviction pauses. The write may have been under way when that began.
     const auto& node = connection.node;
     const bool is_pause = reply.starts_with("-OOM") && node.now < gives_up_at_ && !is_eviction_off(node);
     return is_pause ? ask_later(node) : give_up(connection);
   }
 
-  output ask_for_room(connection_state& connection) {
+  output request_budget(connection_state& connection) {
     asks_at_.reset();
     const auto& node = connection.node;
     if (node.now >= gives_up_at_ || node.is_stopping || has_client_left(connection) || !evicts_any_key(node))
@@ -100,7 +100,7 @@ private:
   }
 
   output ask_later(const node_state& node) {
-    asks_at_ = node.now + between_room_requests;
+    asks_at_ = node.now + between_budget_requests;
     return {};
   }
 
@@ -121,7 +121,7 @@ private:
 } // namespace
 
 // Writers wait once the room is gone. So a write of half the margin still fits.
-bool may_await_room(const connection_call& c) {
+bool may_await_budget(const connection_call& c) {
   const auto& node = c.connection.node;
   if (!c.row.takes_memory() || c.row.has(blocking | evaluated) || !evicts_any_key(node))
     return false;

@@ -9,7 +9,7 @@
 namespace troupe::resp {
 
 /// Returns whether the command could be too large for the margin, and keys could be evicted for it.
-[[nodiscard]] bool may_await_room(const connection_call& c);
+[[nodiscard]] bool may_await_budget(const connection_call& c);
 
 /// Submits the command's `entry`, and repeats it once there is room. The client's next command waits for the reply.
 [[nodiscard]] dispatch_result submit_large_write(const connection_call& c, std::string entry);

@@ -92,7 +92,7 @@ bool starts_tracking_shards(const connection_call& c) {
       && !c.connection.client.who.origin.is_sentinel_client;
 }
 
-dispatch_result ping_behind_read(const connection_call& c) {
+dispatch_result ping_after_read(const connection_call& c) {
   return c.submit(
       {.is_read = true, .bytes = 1}, [](std::string& out) { kv::append_opcode(out, kv::opcode::dbsize); },
       [&] { return std::make_unique<pending_ping>(run_node_handler(c.connection, c.row, c.arguments, false)); });
@@ -102,7 +102,7 @@ dispatch_result ping_behind_read(const connection_call& c) {
 
 dispatch_result execute_at_node(connection_call& c) {
   if (awaits_invalidations(c)) [[unlikely]]
-    return ping_behind_read(c);
+    return ping_after_read(c);
   if (!c.connection.requests.is_idle() && c.row.name == "client|tracking")
     return dispatch_result::postponed(); // Earlier commands keep the mode that they were sent in.
   if (starts_tracking_shards(c)) [[unlikely]] {

@@ -42,7 +42,7 @@ dispatch_result submit_to_store(connection_call& c) {
   auto& encoder = c.connection.encoder;
   if (c.text.size() > c.connection.limits.piece_bytes && !has_read_form(c) && needs_upload(c)) [[unlikely]]
     return submit_upload(c);
-  if (c.connection.node.settings.now().policy != kv::eviction_policy::noeviction && may_await_room(c)
+  if (c.connection.node.settings.now().policy != kv::eviction_policy::noeviction && may_await_budget(c)
       && !has_read_form(c)) [[unlikely]] {
     if (!c.connection.requests.is_idle()) // So the entry is encoded only once.
       return dispatch_result::postponed();

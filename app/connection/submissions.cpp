@@ -46,7 +46,7 @@ bool submissions::has_room_for_answers(const list& next) const {
     return true;
   for (shard_id shard = 0; shard < expected_.size(); ++shard)
     if (const auto& each = expected_[shard];
-        each.bytes > 0 && (now_ - each.silent_since >= patience_with_shards || unanswered_.is_silent(shard, now_)))
+        each.bytes > 0 && (now_ - each.silent_since >= shards_timeout || unanswered_.is_silent(shard, now_)))
       expected -= each.bytes;
   return fits();
 }

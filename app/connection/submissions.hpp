@@ -27,7 +27,7 @@ enum own_client : std::uint64_t {
   own_users = std::numeric_limits<std::uint64_t>::max() - 7,
   own_probe,
   own_tick,
-  own_memory_mark,
+  own_oom_flag,
   own_departure,
   own_eviction,
   own_reports,
@@ -58,7 +58,7 @@ struct operation_outcome {
 class submissions {
 public:
   /// No answers are expected of a shard that has been silent for so long. So it stops no reads of the others.
-  static constexpr auto patience_with_shards = std::chrono::milliseconds{100};
+  static constexpr auto shards_timeout = std::chrono::milliseconds{100};
 
   /// A small batch waits for the answers to the one before it, until `batch_wait` after that one has left.
   explicit submissions(const gather_limits& limits, duration batch_wait = {})
@@ -110,7 +110,7 @@ public:
           submit(std::move(*next));
         }
       while (!listed.waiting.empty() && !must_wait(has_few_behind_unanswered(listed), listed.waits_until)
-             && !must_wait(!has_room_for_answers(listed.waiting.front()), now + patience_with_shards)) {
+             && !must_wait(!has_room_for_answers(listed.waiting.front()), now + shards_timeout)) {
         listed.waits_until = now + batch_wait_;
         submit(take_first(listed));
       }

@@ -126,7 +126,7 @@ void submit_changes(connection_state& connection, std::uint64_t sequence, std::s
   connection.unconfirmed.push_back({sequence, std::move(reply)});
 }
 
-bool hold_behind_own_message(connection_state& connection, std::uint64_t sequence, std::string_view answer) {
+bool hold_after_own_message(connection_state& connection, std::uint64_t sequence, std::string_view answer) {
   if (has_feature(connection.node.level, feature::redis_7_2))
     return false;
   const auto number = connection.requests.replies().at(sequence).mark.command;

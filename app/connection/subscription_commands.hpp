@@ -18,7 +18,7 @@ void submit_changes(connection_state& connection, std::uint64_t sequence, std::s
 /// Holds back a subscriber's reply to PUBLISH until the node has delivered that message. Returns whether it does.
 /// Redis 7.0 sends a client its own message first, but the answer and the message reach the server in any order.
 /// From `feature::redis_7_2` on, the message waits instead.
-[[nodiscard]] bool hold_behind_own_message(connection_state& connection, std::uint64_t sequence,
+[[nodiscard]] bool hold_after_own_message(connection_state& connection, std::uint64_t sequence,
                                            std::string_view answer);
 
 /// Ends all subscriptions without a reply.

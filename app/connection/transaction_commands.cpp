@@ -84,7 +84,7 @@ private:
       caching->unmark();
       // A transaction that turns tracking on has read its own keys untracked: the client must not keep them.
       if (std::ranges::any_of(queued_, [](const auto& each) { return each.row->name == "client|tracking"; }))
-        caching->order().invalidate_all_behind(sequence_);
+        caching->order().invalidate_all_after(sequence_);
     }
     return {.is_done = true, .reply = std::move(reply)};
   }

@@ -57,7 +57,7 @@ public:
 
   /// Returns whether the last piece is so old that the replicas may drop the upload before its command arrives.
   [[nodiscard]] bool is_stale(instant now) const {
-    return sent_at_ && now - *sent_at_ > std::chrono::milliseconds{commands::uploads::patience / 2};
+    return sent_at_ && now - *sent_at_ > std::chrono::milliseconds{commands::uploads::timeout / 2};
   }
 
   /// The state machine did not keep a piece. The command is then submitted as one entry.

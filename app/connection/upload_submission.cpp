@@ -50,7 +50,7 @@ dispatch_result submit_uploaded_call(const connection_call& c, std::size_t posit
     const auto header = connection.encoder.header_for(c.row, connection.client.database);
     commands::append_uploaded_call(out, connection.encoder.last_upload(), header, c.arguments, position);
   };
-  if (may_await_room(c)) {
+  if (may_await_budget(c)) {
     std::string entry;
     encode(entry);
     return submit_large_write(c, std::move(entry));

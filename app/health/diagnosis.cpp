@@ -206,7 +206,7 @@ void diagnosis::check_leader() {
                          "ask again in a few seconds; if elections recur, raise --election-timeout"});
 }
 
-const health_report* diagnosis::leader_without_room() const {
+const health_report* diagnosis::leader_without_disk_space() const {
   for (const auto& each : members_)
     if (each.report && each.report->lacks_room && each.is_reachable)
       return &*each.report;
@@ -214,7 +214,7 @@ const health_report* diagnosis::leader_without_room() const {
 }
 
 void diagnosis::check_room() {
-  if (const auto* leader = leader_without_room())
+  if (const auto* leader = leader_without_disk_space())
     problems_.push_back({"no_room", nobody, "writes are refused: " + full_disks_text(leader->full_disks),
                          "free some space there; reads go on, and writes resume by themselves"});
 }
@@ -252,7 +252,7 @@ void diagnosis::check_clocks() {
 std::string diagnosis::why_busy(bool is_write) const {
   const auto* leader = leader_report();
   const std::string many = is_write ? "too many writes wait " : "too many reads wait ";
-  if (const auto* refusing = leader_without_room(); is_write && refusing != nullptr)
+  if (const auto* refusing = leader_without_disk_space(); is_write && refusing != nullptr)
     return full_disks_text(refusing->full_disks);
   if (own().leader == nobody)
     return many + "for a leader to be elected (--max-forwarded)";

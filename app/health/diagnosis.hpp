@@ -72,7 +72,7 @@ private:
   /// Returns the report of the leader with the highest term; null if there is none.
   [[nodiscard]] const health_report* leader_report() const;
   /// Returns the report of a leader that refuses writes for full disks, also in a data group; null if none does.
-  [[nodiscard]] const health_report* leader_without_room() const;
+  [[nodiscard]] const health_report* leader_without_disk_space() const;
   [[nodiscard]] bool is_running(peer_id id) const;
   [[nodiscard]] bool has_problem(peer_id id) const;
   void add_partition(cluster_problem found, peer_id from, peer_id to);

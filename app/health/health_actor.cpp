@@ -14,17 +14,17 @@ struct health_due {
   std::uint64_t epoch = 0;
 };
 
-struct measure_disk_room {};
+struct measure_disk_space {};
 
-struct measured_disk_room {
+struct measured_disk_space {
   std::optional<std::uint64_t> free_bytes;
 };
 
 } // namespace troupe::resp
 
 TROUPE_LOCAL_MESSAGE(resp::health_due)
-TROUPE_LOCAL_MESSAGE(resp::measure_disk_room)
-TROUPE_LOCAL_MESSAGE(resp::measured_disk_room)
+TROUPE_LOCAL_MESSAGE(resp::measure_disk_space)
+TROUPE_LOCAL_MESSAGE(resp::measured_disk_space)
 
 namespace troupe::resp {
 
@@ -32,15 +32,15 @@ namespace {
 
 constexpr auto between_disk_measurements = std::chrono::seconds{2};
 
-using disk_gauge = caf::typed_actor<caf::replies_to<measure_disk_room>::with<measured_disk_room>>;
+using disk_gauge = caf::typed_actor<caf::replies_to<measure_disk_space>::with<measured_disk_space>>;
 
 /// Runs in a thread of its own, because a file system may hang.
 disk_gauge::behavior_type measure_disk(disk_gauge::pointer self, const std::string& directory) {
   watch_exceptions(*self);
-  return {[directory](measure_disk_room) {
+  return {[directory](measure_disk_space) {
     std::error_code failure;
     const auto space = std::filesystem::space(directory, failure);
-    return failure ? measured_disk_room{} : measured_disk_room{space.available};
+    return failure ? measured_disk_space{} : measured_disk_space{space.available};
   }};
 }
 
@@ -109,10 +109,10 @@ private:
     if (clock().now() < measures_at_)
       return;
     measures_at_ = instant::max();
-    request(gauge_, caf::infinite, measure_disk_room{})
+    request(gauge_, caf::infinite, measure_disk_space{})
         .then(
-            [this](const measured_disk_room& m) {
-              monitor_.note_disk_room(m.free_bytes);
+            [this](const measured_disk_space& m) {
+              monitor_.note_disk_space(m.free_bytes);
               measures_at_ = clock().now() + between_disk_measurements;
             },
             [](const caf::error&) {});

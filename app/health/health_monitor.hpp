@@ -33,7 +33,7 @@ public:
   bool note(const health_frame& frame, instant now);
   /// Makes the next report ask for those of all others.
   void want_reports() { own_.wants_reports = true; }
-  void note_disk_room(std::optional<std::uint64_t> free_bytes) { own_.disk_free_bytes = free_bytes; }
+  void note_disk_space(std::optional<std::uint64_t> free_bytes) { own_.disk_free_bytes = free_bytes; }
   void note_memory(const memory_report& report) { own_.memory = report; }
   void note_client_limit(bool is_reached) { own_.is_at_client_limit = is_reached; }
 

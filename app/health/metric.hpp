@@ -54,7 +54,7 @@ struct metric {
 };
 
 template <class Source>
-struct metric_row {
+struct metric_spec {
   /// For Prometheus, behind `troupe_`. A counter's ends in `_total`.
   std::string_view name;
   /// `SECTION:FIELD` in INFO. Empty for labelled values: INFO has Redis's forms for those.
@@ -66,7 +66,7 @@ struct metric_row {
 };
 
 /// Returns the metrics that an embedded node has, too.
-[[nodiscard]] std::span<const metric_row<node_status>> node_metrics();
+[[nodiscard]] std::span<const metric_spec<node_status>> node_metrics();
 
 void append_for_info(std::string& out, const metric& each);
 void append_for_prometheus(std::string& out, const metric& each);

@@ -90,7 +90,7 @@ metric_value commit_times_by_replica(from s) {
 // clang-format off
 #define READ(value) [](from s) -> metric_value { return value; }
 
-constexpr metric_row<node_status> node_metric_rows[] = {
+constexpr metric_spec<node_status> node_metric_specs[] = {
     {"build_info", "", "Always 1. Its label is the release.",
      [](from) -> metric_value { return labelled_values{"version", {{std::string{release_version}, 1}}}; }},
     {"uptime_seconds", "server:uptime_in_seconds", "Time since the node started.", READ(s.uptime.count())},
@@ -198,8 +198,8 @@ constexpr metric_row<node_status> node_metric_rows[] = {
 
 } // namespace
 
-std::span<const metric_row<node_status>> node_metrics() {
-  return node_metric_rows;
+std::span<const metric_spec<node_status>> node_metrics() {
+  return node_metric_specs;
 }
 
 } // namespace troupe::resp

@@ -38,7 +38,7 @@ constexpr auto transfer_deadline = std::chrono::seconds{10};
 /// For the node's report. An event loop that takes longer is not alive.
 constexpr auto report_deadline = std::chrono::seconds{3};
 /// How long /readyz waits for a read that is under way.
-constexpr auto readiness_patience = std::chrono::seconds{2};
+constexpr auto readiness_timeout = std::chrono::seconds{2};
 /// Closing a socket with unread bytes resets it, and the client may lose the response. So those are read first.
 constexpr auto closing_deadline = std::chrono::seconds{1};
 /// All requests that wait share one order. So the event loop gets 100 a second at most, whatever clients do.
@@ -278,7 +278,7 @@ private:
       auto& waiting = ordered[i]->waiting;
       if (!waiting || !std::exchange(waiting->is_ordered, false)) // That request has timed out, or its client is gone.
         continue;
-      if (reports[i].outcome != resp::report::undecided || now >= waiting->since + readiness_patience)
+      if (reports[i].outcome != resp::report::undecided || now >= waiting->since + readiness_timeout)
         finish(ordered[i], std::move(reports[i]));
     }
     is_ordering_ = false;

@@ -38,7 +38,7 @@ public:
     return sum;
   }
   /// Returns whether the present entry has added more than `apply_context::most_live_bytes` allows, or has tried to.
-  [[nodiscard]] bool is_past_room() const {
+  [[nodiscard]] bool is_over_budget() const {
     return shared_->context.lacks_room || live_bytes() > shared_->context.most_live_bytes;
   }
   /// Returns a copy that shares the values. Changes to either leave the other as it is. See `trie::fork`.

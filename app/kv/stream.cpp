@@ -31,9 +31,9 @@ std::optional<stream_id> id_before(stream_id id) {
 // -- rows -------------------------------------------------------------------------------------------------------------
 
 std::uint64_t stream_value::place_of(row in, std::string_view key) const {
-  const auto behind_key = in == names ? rank_bytes : 0;
+  const auto after_key = in == names ? rank_bytes : 0;
   return rows_[in].first_not_before(
-      ordered_at(key), [&](std::string_view item) { return item.substr(0, item.size() - behind_key) < key; });
+      ordered_at(key), [&](std::string_view item) { return item.substr(0, item.size() - after_key) < key; });
 }
 
 stream_value::spot stream_value::spot_of(row in, std::string_view key) const {

@@ -211,7 +211,7 @@ std::uint64_t caching_client::submit(std::uint64_t sequence, const commands::com
 // of an entry, in order with its changes.
 std::uint64_t caching_client::submit_to_shards(const reply_order::operation& next, bool holds_invalidations) {
   if (holds_invalidations)
-    order_.hold_behind(next.sequence);
+    order_.hold_after(next.sequence);
   for (const auto& each : next.keys)
     table_->remember(each, id_);
   if (next.reads_others)

@@ -26,7 +26,7 @@ public:
   /// The time until an entry is repeated, or an empty one renews the node's lease.
   static constexpr auto interval = std::chrono::seconds{1};
   /// An entry that clients wait for may take this long.
-  static constexpr auto patience = std::chrono::seconds{5};
+  static constexpr auto timeout = std::chrono::seconds{5};
 
   void add(client_changes request) { requests_.push_back(std::move(request)); }
 
@@ -36,10 +36,10 @@ public:
   /// Returns the entry in flight; empty if there is none.
   [[nodiscard]] std::string_view entry() const { return entry_; }
   [[nodiscard]] bool is_overdue(instant now) const {
-    return !entry_.empty() && !requests_.empty() && now - sent_at_ >= patience;
+    return !entry_.empty() && !requests_.empty() && now - sent_at_ >= timeout;
   }
 
-  /// The entry in flight waits behind a long script, so its `patience` begins anew.
+  /// The entry in flight waits behind a long script, so its `timeout` begins anew.
   void excuse(instant now) { sent_at_ = now; }
 
   /// Moves the requests that end with this marker to `done`. Ignores any other marker.

@@ -11,7 +11,7 @@ namespace troupe::resp {
 namespace {
 
 /// Scripts that may run with full memory keep this much, however low the limit is.
-constexpr std::int64_t least_entry_room = std::int64_t{1} << 20;
+constexpr std::int64_t least_entry_budget = std::int64_t{1} << 20;
 constexpr std::int64_t least_renewal_bytes = std::int64_t{64} << 10;
 /// A leader that runs scripts holds new data twice, and the log may hold it once more.
 constexpr std::int64_t most_copies_of_new_data = 3;
@@ -61,19 +61,19 @@ voter_grant grant_of_cache(const memory_report& of, std::uint64_t group, std::in
 /// the room is then the guard's, and must cost no key.
 const memory_report* find_fullest_cache(std::span<const memory_report> voters) {
   const memory_report* fullest = nullptr;
-  auto guarded_room = memory_limits::unbounded;
+  auto guarded_budget = memory_limits::unbounded;
   for (const auto& each : voters) {
     if (each.is_limit_too_low())
       return nullptr;
     if (has_limit(each) && (each.is_backstop || each.most_room != 0))
-      guarded_room = std::min(guarded_room, (each.is_backstop ? each.room() : each.most_room) / each.groups);
+      guarded_budget = std::min(guarded_budget, (each.is_backstop ? each.room() : each.most_room) / each.groups);
     if (has_limit(each) && !each.is_backstop && (fullest == nullptr || share_of_free(each) < share_of_free(*fullest)))
       fullest = &each;
   }
   if (fullest == nullptr || share_of_free(*fullest) < 0 || TROUPE_MUTANT(shortage_evicts))
     return fullest;
   const auto until_eviction = share_of_free(*fullest) - share_of_reserve(*fullest);
-  return guarded_room >= std::max<std::int64_t>(until_eviction, 1) ? fullest : nullptr;
+  return guarded_budget >= std::max<std::int64_t>(until_eviction, 1) ? fullest : nullptr;
 }
 
 /// Returns whether the node's groups together can evict for one that has no key to evict.
@@ -85,7 +85,7 @@ bool can_others_evict(const memory_report& node, kv::eviction_policy policy) {
 
 } // namespace
 
-std::int64_t most_room_within(std::int64_t headroom) {
+std::int64_t most_budget_within(std::int64_t headroom) {
   if (headroom >= memory_limits::unbounded)
     return 0;
   return headroom > 0 ? headroom / most_copies_of_new_data + 1 : headroom - 1; // Never 0.
@@ -95,7 +95,7 @@ memory_report with_more_used(memory_report node, std::int64_t data_bytes, std::i
   node.used += data_bytes;
   if (node.most_room != 0 && process_bytes > 0)
     node.most_room =
-        most_room_within(node.most_room * (node.most_room > 0 ? most_copies_of_new_data : 1) - process_bytes);
+        most_budget_within(node.most_room * (node.most_room > 0 ? most_copies_of_new_data : 1) - process_bytes);
   return node;
 }
 
@@ -141,7 +141,7 @@ memory_limits plan_limits(const memory_account& own, std::span<const memory_repo
     planned.most_growth =
         std::min(planned.most_growth, (its != each.replicas.end() ? its->growth : own.growth) + grant.room);
     planned.margin = is_first ? grant.margin : std::min(planned.margin, grant.margin);
-    planned.capacity = std::min(planned.capacity, std::max(grant.capacity, least_entry_room));
+    planned.capacity = std::min(planned.capacity, std::max(grant.capacity, least_entry_budget));
     planned.limit = is_first ? each.limit : std::min(planned.limit, each.limit);
   }
   if (cache != nullptr) {
@@ -160,8 +160,8 @@ std::int64_t plan_session_growth(const memory_account& own, const memory_limits&
   const auto left = planned.session_share() - session_bytes;
   // Each group may take what is left of half the share, so that a large reply fits. The rest is divided.
   const auto room = left <= 0 ? left : std::max(left / groups, left - planned.session_share() / 2);
-  const bool is_alike = own.is_set && (room > 0) == (own.session_room() > 0)
-      && std::abs(room - own.session_room()) < planned.session_share() / 16;
+  const bool is_alike = own.is_set && (room > 0) == (own.session_budget() > 0)
+      && std::abs(room - own.session_budget()) < planned.session_share() / 16;
   return is_alike ? own.limits.most_session_growth : own.session_growth + room;
 }
 

@@ -18,7 +18,7 @@ inline constexpr std::int64_t usual_memory_margin = std::int64_t{64} << 20;
 inline constexpr std::int64_t cache_margin_factor = 4;
 
 /// Returns `memory_report::most_room` for `memory_guard::headroom`.
-[[nodiscard]] std::int64_t most_room_within(std::int64_t headroom);
+[[nodiscard]] std::int64_t most_budget_within(std::int64_t headroom);
 
 /// Returns the report of a node that counts `data_bytes` more, and has `process_bytes` less headroom.
 [[nodiscard]] memory_report with_more_used(memory_report node, std::int64_t data_bytes, std::int64_t process_bytes);

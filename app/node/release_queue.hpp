@@ -23,11 +23,11 @@ public:
   static constexpr std::size_t step_bytes = std::size_t{512} << 10;
   static constexpr duration between_steps = std::chrono::milliseconds{1};
   /// How long the queue waits for a snapshot or reply that still reads a string. After that, the reader frees it.
-  static constexpr duration patience = std::chrono::seconds{2};
+  static constexpr duration timeout = std::chrono::seconds{2};
   static constexpr duration between_looks = std::chrono::milliseconds{10};
 
   void add(kv::dropped_string string, instant now) {
-    waiting_.push_back({std::move(string), now + patience});
+    waiting_.push_back({std::move(string), now + timeout});
     due_ = due_.value_or(now);
   }
 

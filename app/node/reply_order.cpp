@@ -72,7 +72,7 @@ std::optional<reply_order::outcome> reply_order::release(instant now) {
   if (operations_.empty())
     return std::nullopt;
   auto& first = operations_.front();
-  if (!first.held || (!may_end(first, first.held->refused.has_value()) && now < first.held->since + patience))
+  if (!first.held || (!may_end(first, first.held->refused.has_value()) && now < first.held->since + timeout))
     return std::nullopt;
   bytes_ -= weight_of(*first.held);
   return std::exchange(first.held, std::nullopt);
@@ -81,7 +81,7 @@ std::optional<reply_order::outcome> reply_order::release(instant now) {
 std::optional<instant> reply_order::wakes_at() const {
   if (operations_.empty() || !operations_.front().held)
     return std::nullopt;
-  return operations_.front().held->since + patience;
+  return operations_.front().held->since + timeout;
 }
 
 bool reply_order::end_first(bool is_refused) {
@@ -126,7 +126,7 @@ void reply_order::add(std::string text, change_cause cause) {
     queue_.push_back({open_, std::move(next)});
 }
 
-void reply_order::invalidate_all_behind(std::uint64_t sequence) {
+void reply_order::invalidate_all_after(std::uint64_t sequence) {
   open_ = sequence + 1;
   add(std::string{all_invalidated_message}, change_cause::own);
 }

@@ -44,7 +44,7 @@ struct tracked_positions {
 class reply_order {
 public:
   /// An answer waits so long for the replica. It then goes between two invalidations of all keys.
-  static constexpr auto patience = std::chrono::seconds{2};
+  static constexpr auto timeout = std::chrono::seconds{2};
 
   /// A copy of an outcome that has to wait.
   struct outcome {
@@ -101,9 +101,9 @@ public:
   /// Adds an invalidation at the present place.
   void add(std::string text, change_cause cause);
   /// From now on, invalidations go behind the reply to this request. A sharded node places no operations.
-  void hold_behind(std::uint64_t sequence) { open_ = sequence + 1; }
+  void hold_after(std::uint64_t sequence) { open_ = sequence + 1; }
   /// Invalidates all keys behind the reply to the last request.
-  void invalidate_all_behind(std::uint64_t sequence);
+  void invalidate_all_after(std::uint64_t sequence);
   /// The client's blocking command has ended.
   void end_wait();
 

@@ -157,7 +157,7 @@ void client_registry::check_shares(std::uint64_t memory_limit) {
   constexpr std::size_t most_at_once = 64;
   for (std::size_t count = 0; count < most_at_once && output_bytes() > share; ++count) {
     const auto id = output_.largest();
-    if (!id || node_.now - std::max(find(*id)->read_at, *over_share_since_) < patience_over_share)
+    if (!id || node_.now - std::max(find(*id)->read_at, *over_share_since_) < over_share_timeout)
       return;
     evict(*find(*id));
   }
@@ -200,7 +200,7 @@ void client_registry::watch_slow_reader(client_connection& one) {
     return;
   one.has_read = false;
   if (slow_readers_.empty())
-    out_.add(action::set_timer{{server_due::slow_readers}, patience_with_readers});
+    out_.add(action::set_timer{{server_due::slow_readers}, readers_timeout});
   slow_readers_.push_back(one.id());
 }
 

@@ -21,10 +21,10 @@
 namespace troupe::resp {
 
 /// A client that reads nothing for this long, while its commands wait for that, is taken to send all of them first.
-inline constexpr auto patience_with_readers = std::chrono::milliseconds{100};
+inline constexpr auto readers_timeout = std::chrono::milliseconds{100};
 
 /// While all output is over its share of the memory limit, the greediest client may read nothing for this long.
-inline constexpr auto patience_over_share = std::chrono::seconds{1};
+inline constexpr auto over_share_timeout = std::chrono::seconds{1};
 
 /// A connection, and the state of its socket.
 struct client_connection {

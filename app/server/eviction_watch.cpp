@@ -22,15 +22,15 @@ namespace {
 constexpr std::uint64_t most_victims_of_round = 6144;
 constexpr std::uint64_t least_samples_of_round = 256;
 constexpr int most_spared_rounds = 15;
-constexpr auto patience_with_round = std::chrono::seconds{1};
-constexpr auto pause_behind_failed_round = std::chrono::milliseconds{100};
-constexpr auto pause_behind_empty_round = std::chrono::milliseconds{500};
-constexpr auto patience_with_renewal = std::chrono::seconds{1};
+constexpr auto round_timeout = std::chrono::seconds{1};
+constexpr auto pause_after_failed_round = std::chrono::milliseconds{100};
+constexpr auto pause_after_empty_round = std::chrono::milliseconds{500};
+constexpr auto renewal_timeout = std::chrono::seconds{1};
 /// Writers go on if eviction stands still for so long. So they get their errors if the group has lost its quorum.
-constexpr auto patience_with_eviction = std::chrono::seconds{2};
+constexpr auto eviction_timeout = std::chrono::seconds{2};
 constexpr auto longest_hold_of_writers = std::chrono::seconds{30};
 /// Writers go on after this long, since a group that is down never shows its limits.
-constexpr auto patience_with_first_limits = std::chrono::seconds{5};
+constexpr auto first_limits_timeout = std::chrono::seconds{5};
 
 /// Returns whether a data group has applied limits, at this node or at any that reports.
 bool is_known_to_have_limits(const node_state& node, std::uint64_t group) {
@@ -98,7 +98,7 @@ bool eviction_watch::awaits_renewal(group_record& group) const {
     group.overdrawn_ceiling = limits.most_growth;
   }
   return group.overdrawn_since && limits.most_growth == group.overdrawn_ceiling
-      && node_.now < *group.overdrawn_since + patience_with_renewal;
+      && node_.now < *group.overdrawn_since + renewal_timeout;
 }
 
 void eviction_watch::begin_round(group_record& group) {
@@ -116,7 +116,7 @@ void eviction_watch::begin_round(group_record& group) {
     return;
   const auto stores = led_stores(account.group);
   if (stores.empty()) {
-    group.is_exhausted = group.is_room_confirmed = false;
+    group.is_exhausted = group.is_budget_confirmed = false;
     return;
   }
   // The node's last statistics only size the sample.
@@ -132,7 +132,7 @@ void eviction_watch::begin_round(group_record& group) {
   const auto query =
       commands::candidates_query(policy, commands::whole_share * samples / (evictable + 1) + 1, node_.store_time);
   group.round = ++last_round_;
-  group.next_round = node_.now + patience_with_round;
+  group.next_round = node_.now + round_timeout;
   group.awaited = group.live_bytes = 0;
   group.candidates.clear();
   group.is_sampling = true;
@@ -140,7 +140,7 @@ void eviction_watch::begin_round(group_record& group) {
   for (const auto store : stores)
     submit(group, store, operation::query, query);
   // A new leader may still replay its log. An entry without victims returns the present room.
-  if (!group.is_room_confirmed)
+  if (!group.is_budget_confirmed)
     submit(group, stores.front(), operation::command, commands::evict_entry(0, {}));
 }
 
@@ -162,7 +162,7 @@ void eviction_watch::receive(const operation_outcome& ended) {
   } else if (ended.answer.starts_with(':')) { // The replica's own report may come later.
     const auto room = strict_integer(ended.answer.substr(1, ended.answer.size() - 3));
     group.account.growth = group.account.limits.most_growth - room.value_or(group.account.room());
-    group.is_room_confirmed = true;
+    group.is_budget_confirmed = true;
   } else {
     group.has_failed = true;
   }
@@ -171,8 +171,8 @@ void eviction_watch::receive(const operation_outcome& ended) {
   if (std::exchange(group.is_sampling, false))
     choose(group);
   if (group.awaited == 0) {
-    const duration pause = group.has_failed ? pause_behind_failed_round
-        : group.is_exhausted                ? pause_behind_empty_round
+    const duration pause = group.has_failed ? pause_after_failed_round
+        : group.is_exhausted                ? pause_after_empty_round
                                             : std::chrono::milliseconds{};
     group.next_round = node_.now + pause;
     begin_round(group);
@@ -182,7 +182,7 @@ void eviction_watch::receive(const operation_outcome& ended) {
 
 // A node's groups have equal rooms. One with more than its part of the node's data evicts more. One with less than half
 // stays below its reserve: that lowers the others' rooms, until they evict for it.
-std::int64_t eviction_watch::wanted_room(const group_record& group) const {
+std::int64_t eviction_watch::wanted_budget(const group_record& group) const {
   const auto share = static_cast<double>(group.live_bytes) / static_cast<double>(node_.stores.live_bytes + 1);
   const auto parts = node_.shards ? static_cast<double>(data_groups()) * std::min(share, 1.0) : 1.0;
   const auto reserves = std::clamp(2 * parts, 0.25, 1 + parts);
@@ -192,9 +192,9 @@ std::int64_t eviction_watch::wanted_room(const group_record& group) const {
 void eviction_watch::choose(group_record& group) {
   auto candidates = std::exchange(group.candidates, {});
   group.is_exhausted = candidates.empty() && !group.has_failed;
-  if (!group.is_room_confirmed || group.account.room() >= group.account.limits.reserve)
+  if (!group.is_budget_confirmed || group.account.room() >= group.account.limits.reserve)
     return;
-  const auto wanted = wanted_room(group);
+  const auto wanted = wanted_budget(group);
   std::ranges::stable_sort(candidates, std::greater{}, [](const stored_candidate& each) { return each.key.score; });
   // A small shard names even its best keys. So only the worse half may go, and a further round takes the rest.
   // The last key is the group's best. If it is large, the other groups first get some renewals to evict instead.
@@ -245,7 +245,7 @@ bool eviction_watch::awaits_first_limits() {
     return false;
   }
   if (!first_limits_due_ && node_.paused.has_writers)
-    first_limits_due_ = node_.now + patience_with_first_limits;
+    first_limits_due_ = node_.now + first_limits_timeout;
   const bool is_overdue = first_limits_due_ && node_.now >= *first_limits_due_;
   if (is_overdue)
     first_limits_due_.reset();
@@ -275,7 +275,7 @@ void eviction_watch::limit_writers() {
     hold_ = writer_hold{node_.now, node_.now, room};
   else if (std::exchange(hold_->room, room) < room)
     hold_->last_progress = node_.now;
-  const bool is_outrun = hold_ && node_.now < hold_->last_progress + patience_with_eviction
+  const bool is_outrun = hold_ && node_.now < hold_->last_progress + eviction_timeout
       && node_.now < hold_->began + longest_hold_of_writers;
   node_.paused.awaits_room = awaits_first_limits() || is_outrun;
   // Other nodes have writers, too. So this one's may use half of the least room.

@@ -49,7 +49,7 @@ private:
     bool is_sampling = false;
     bool has_failed = false; ///< Some operation of the round has, or it has chosen no key.
     bool is_exhausted = false;
-    bool is_room_confirmed = false;      ///< By an entry of this leader.
+    bool is_budget_confirmed = false;      ///< By an entry of this leader.
     int spared_rounds = 0;               ///< In which its last key was not chosen.
     instant next_round = instant::min(); ///< No round begins earlier. One that lasts until then is given up.
     std::uint64_t victims = 0;           ///< The most that the round is to choose.
@@ -68,7 +68,7 @@ private:
 
   [[nodiscard]] std::vector<store_id> led_stores(std::uint64_t group) const;
   [[nodiscard]] std::int64_t data_groups() const;
-  [[nodiscard]] std::int64_t wanted_room(const group_record& group) const;
+  [[nodiscard]] std::int64_t wanted_budget(const group_record& group) const;
   [[nodiscard]] bool takes_writes(std::uint64_t group) const;
   [[nodiscard]] bool awaits_first_limits();
   [[nodiscard]] bool awaits_renewal(group_record& group) const;

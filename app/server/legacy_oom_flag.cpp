@@ -6,26 +6,26 @@ namespace troupe::resp {
 
 void store_upkeep::set_full(store_id store, bool is_full) {
   auto& own = record_of(store);
-  if (!own.leads || (!own.is_doubtful && own.submitted_mark.value_or(own.is_marked) == is_full))
+  if (!own.leads || (!own.is_doubtful && own.submitted_oom_flag.value_or(own.oom_flag) == is_full))
     return;
   if (std::exchange(own.is_doubtful, false))
     set_due(store, node_.store_time); // A store reports its next deadline after each tick.
   std::string entry;
   kv::append_opcode(entry, kv::opcode::memory);
   kv::append_argument(entry, std::string(1, is_full ? '\1' : '\0'));
-  submit(store, {own_memory_mark, is_full ? 1U : 0U}, entry);
-  own.submitted_mark = is_full;
-  publish_mark(store);
+  submit(store, {own_oom_flag, is_full ? 1U : 0U}, entry);
+  own.submitted_oom_flag = is_full;
+  publish_oom_flag(store);
 }
 
 void store_upkeep::note_mark(store_id store, bool is_full) {
-  record_of(store).is_marked = is_full;
-  publish_mark(store);
+  record_of(store).oom_flag = is_full;
+  publish_oom_flag(store);
 }
 
-void store_upkeep::publish_mark(store_id store) {
+void store_upkeep::publish_oom_flag(store_id store) {
   if (const auto& own = record_of(store); store == root_store)
-    node_.is_marked_full = own.submitted_mark.value_or(own.is_marked);
+    node_.is_marked_full = own.submitted_oom_flag.value_or(own.oom_flag);
 }
 
 } // namespace troupe::resp

@@ -19,9 +19,9 @@ namespace troupe::resp {
 namespace {
 
 /// Limits that the replica has not applied after this long count as lost.
-constexpr auto patience_with_limits = std::chrono::milliseconds{500};
+constexpr auto limits_timeout = std::chrono::milliseconds{500};
 /// For this long after a node's start, a voter without a report may still send one.
-constexpr auto patience_with_reports = std::chrono::seconds{3};
+constexpr auto reports_timeout = std::chrono::seconds{3};
 
 std::int64_t as_memory_size(std::uint64_t bytes) {
   return static_cast<std::int64_t>(std::min<std::uint64_t>(bytes, memory_limits::unbounded));
@@ -179,7 +179,7 @@ memory_report memory_watch::make_report() const {
   memory_report own{.limit = as_memory_size(node_.memory_limit()),
                     .is_backstop = limit_ == 0 && system.allowed != 0,
                     .live_bytes = as_memory_size(stores.live_bytes),
-                    .most_room = most_room_within(node_.guard.headroom()),
+                    .most_room = most_budget_within(node_.guard.headroom()),
                     .groups = std::max<std::int64_t>(std::ranges::count_if(stores.accounts, &memory_account::group), 1),
                     .replicas = stores.replicas,
                     .resident = system.resident,
@@ -213,12 +213,12 @@ memory_report memory_watch::make_report() const {
 }
 
 void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) {
-  const bool has_room_level = has_feature(node_.level, feature::memory_budget);
-  const bool is_limited = own.limit != 0 && (has_room_level || !own.is_backstop);
-  const bool sets_mark = !node_.shards && !has_room_level;
-  if (sets_mark && (!upkeep_.leads(root_store) || !has_feature(node_.level, feature::oom_flag)))
+  const bool has_memory_budget = has_feature(node_.level, feature::memory_budget);
+  const bool is_limited = own.limit != 0 && (has_memory_budget || !own.is_backstop);
+  const bool sets_oom_flag = !node_.shards && !has_memory_budget;
+  if (sets_oom_flag && (!upkeep_.leads(root_store) || !has_feature(node_.level, feature::oom_flag)))
     return;
-  const bool was_full = sets_mark ? node_.is_memory_full() : is_full_;
+  const bool was_full = sets_oom_flag ? node_.is_memory_full() : is_full_;
   const bool is_refusing = std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.is_full(); });
   // Memory stops being full only when a 64th of the limit is free. Otherwise the mark could flip with each command.
   const auto kept_free = !is_limit_new && (was_full || is_refusing) ? own.limit / 64 : 0;
@@ -226,7 +226,7 @@ void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) 
       std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.limits.overdraft > 0; });
   const bool is_short = own.most_room != 0 && own.most_room < std::min(kept_free, own.margin / 4);
   is_full_ = is_limited && (own.used > own.limit - kept_free || is_short) && (is_refusing || !evicts);
-  if (sets_mark || (!node_.shards && !is_limited && !account_of(0).is_set))
+  if (sets_oom_flag || (!node_.shards && !is_limited && !account_of(0).is_set))
     upkeep_.set_full(root_store, is_full_);
   if (is_full_ != was_full)
     out_.add(action::log{is_full_ ? action::log::warn : action::log::info,
@@ -276,7 +276,7 @@ bool memory_watch::note_moves() {
 }
 
 /// Returns what clients may still add to this node's replicas. A replica without a leader or shards takes no writes.
-std::int64_t memory_watch::granted_room() const {
+std::int64_t memory_watch::granted_budget() const {
   std::int64_t sum = 0;
   for (const auto& group : groups()) {
     const auto account = std::ranges::find(node_.stores.accounts, group.id, &memory_account::group);
@@ -303,7 +303,7 @@ void memory_watch::reserve_for_moves(memory_report& own) {
   };
   const auto need_of = [this](shard_id shard, std::uint64_t bytes) {
     const auto& arrived = node_.stores.arrived_bytes;
-    const auto need = sharding::room_for_move(bytes);
+    const auto need = sharding::memory_for_move(bytes);
     return as_memory_size(need - std::min<std::uint64_t>(need, arrived.contains(shard) ? arrived.at(shard) : 0));
   };
   const auto open = arrivals();
@@ -326,7 +326,7 @@ void memory_watch::reserve_for_moves(memory_report& own) {
     }
   }
   is_report_urgent_ = is_report_urgent_ || wanted != kept;
-  const auto& reserved = wanted != kept && granted_room() <= left_in(own) ? wanted : kept;
+  const auto& reserved = wanted != kept && granted_budget() <= left_in(own) ? wanted : kept;
   if (std::exchange(shards_room_.reserved, reserved) != reserved)
     out_.add(shards_room_);
 }
@@ -418,7 +418,7 @@ std::vector<memory_watch::known_group> memory_watch::groups() const {
 memory_account memory_watch::account_of(std::uint64_t group) const {
   const auto found = std::ranges::find(node_.stores.accounts, group, &memory_account::group);
   auto account = found != node_.stores.accounts.end() ? *found : memory_account{group};
-  if (const auto sent = sent_.find(group); sent != sent_.end() && node_.now < sent->second.at + patience_with_limits) {
+  if (const auto sent = sent_.find(group); sent != sent_.end() && node_.now < sent->second.at + limits_timeout) {
     account.is_set = true;
     account.limits = sent->second.limits;
   }
@@ -474,14 +474,14 @@ void memory_watch::renew(const known_group& group) {
   planned.most_session_growth = plan_session_growth(
       account, planned, as_memory_size(node_.stores.session_bytes),
       std::max<std::int64_t>(std::ranges::count_if(node_.stores.accounts, &memory_account::group), 1));
-  const bool lacks_reports = reports.size() < group.voters.size() && node_.now < *began_at_ + patience_with_reports;
+  const bool lacks_reports = reports.size() < group.voters.size() && node_.now < *began_at_ + reports_timeout;
   const bool may_forget_voter = lacks_reports && account.is_set && planned.limit != account.limits.limit
       && planned.most_growth > account.limits.most_growth;
   if (may_forget_voter || !needs_renewal(account, planned)
       || (TROUPE_MUTANT(budget_not_renewed) && account.is_set && account.room() <= 0))
     return;
   upkeep_.submit_limits(group.store, commands::memory_entry(group.id, planned, is_proposal));
-  sent_[group.id] = {planned, is_proposal ? node_.now - patience_with_limits : node_.now};
+  sent_[group.id] = {planned, is_proposal ? node_.now - limits_timeout : node_.now};
   if (group.store == root_store && !is_proposal)
     upkeep_.note_mark(root_store, planned.most_growth <= account.growth && planned.overdraft == 0);
 }

@@ -72,7 +72,7 @@ private:
   /// Returns the large shards of which this node gets a copy, by the numbers of their moves.
   [[nodiscard]] std::map<std::uint64_t, shard_id> arrivals() const;
   void reserve_for_moves(memory_report& own);
-  [[nodiscard]] std::int64_t granted_room() const;
+  [[nodiscard]] std::int64_t granted_budget() const;
   [[nodiscard]] std::vector<known_group> groups() const;
   [[nodiscard]] memory_account account_of(std::uint64_t group) const;
   [[nodiscard]] bool has_measured(std::uint64_t group) const;

@@ -30,7 +30,7 @@ void report_watch::set_events(const commands::settings_changed& change) {
 void report_watch::change_wishes() {
   ++version_;
   unsent_.set();
-  settles_at_ = node_.now + patience;
+  settles_at_ = node_.now + timeout;
 }
 
 void report_watch::submit_wishes() {
@@ -150,7 +150,7 @@ void report_watch::advance_fence() {
   for (const auto each : leaders)
     send(root_store, {each.value(), record_kind::fence, content});
   open_leaders_ = leaders.size();
-  fence_ends_at_ = node_.now + patience;
+  fence_ends_at_ = node_.now + timeout;
   waiters_.swap(next_waiters_);
 }
 

@@ -43,7 +43,7 @@ public:
 
 private:
   /// Clients wait so long for the shards, and for a fence. What comes later counts as a gap.
-  static constexpr auto patience = std::chrono::seconds{2};
+  static constexpr auto timeout = std::chrono::seconds{2};
   static constexpr auto retry_pause = std::chrono::milliseconds{250};
   static constexpr auto idle_span = std::chrono::minutes{1};
 

@@ -22,13 +22,13 @@ void store_upkeep::receive(const operation_outcome& ended) {
   auto& own = record_of(ended.store);
   if (ended.tag.client == own_tick && ended.refused) {
     set_due(ended.store, own.ticked_due);
-  } else if (ended.tag.client == own_memory_mark) {
+  } else if (ended.tag.client == own_oom_flag) {
     const bool mark = ended.tag.sequence != 0;
-    if (own.submitted_mark == mark)
-      own.submitted_mark.reset();
+    if (own.submitted_oom_flag == mark)
+      own.submitted_oom_flag.reset();
     own.is_doubtful = own.is_doubtful || ended.refused;
     // Group 0's flag comes from the replica, which may have applied a later one.
-    note_mark(ended.store, ended.refused || ended.store == root_store ? own.is_marked : mark);
+    note_mark(ended.store, ended.refused || ended.store == root_store ? own.oom_flag : mark);
   } else if (ended.tag.client == own_departure && ended.refused) {
     if (refused_.empty())
       timers_.set(timer_kind::departure, node_.now + std::chrono::seconds{1});

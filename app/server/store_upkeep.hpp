@@ -53,15 +53,15 @@ public:
   /// Call at `timer_kind::departure`.
   void repeat_departures();
 
-  /// Takes the outcomes of `own_tick`, `own_memory_mark` and `own_departure`.
+  /// Takes the outcomes of `own_tick`, `own_oom_flag` and `own_departure`.
   void receive(const operation_outcome& ended);
 
 private:
   struct record {
     bool leads = false;
     bool is_doubtful = false;
-    bool is_marked = false;
-    std::optional<bool> submitted_mark;
+    bool oom_flag = false;
+    std::optional<bool> submitted_oom_flag;
     // In milliseconds since 1970:
     std::int64_t due = 0;        ///< 0: no tick is needed, or one is under way.
     std::int64_t ticked_due = 0; ///< What the last tick was for,
@@ -71,7 +71,7 @@ private:
 
   record& record_of(store_id store) { return stores_.at(store == root_store ? shard_count : store); }
   void submit(store_id store, operation_tag tag, std::string_view entry);
-  void publish_mark(store_id store);
+  void publish_oom_flag(store_id store);
   [[nodiscard]] instant tick_time(const record& of) const;
   void wake_at(instant at);
 

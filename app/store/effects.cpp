@@ -20,7 +20,7 @@ namespace troupe::commands {
 namespace {
 
 constexpr std::string_view denial_mark = "?denied";
-constexpr std::string_view guard_failed =
+constexpr std::string_view precondition_failed =
     "TRYAGAIN the script met another state than the replicas have; nothing was done; please report this bug";
 constexpr std::string_view waited_too_long =
     "BUSY this script has waited too long behind other scripts; nothing was done, try again later";
@@ -43,15 +43,15 @@ private:
   T old_;
 };
 
-std::string guard_of(const effect_target& store) {
-  std::string guard;
-  kv::append_ordered(guard, store.state_hash);
-  kv::append_ordered(guard, static_cast<std::uint64_t>(store.all.clock().now));
+std::string precondition_of(const effect_target& store) {
+  std::string precondition;
+  kv::append_ordered(precondition, store.state_hash);
+  kv::append_ordered(precondition, static_cast<std::uint64_t>(store.all.clock().now));
   if (store.all.context().account != nullptr && store.all.shared().is_full)
-    guard += 'f'; // A shard's state hash lacks its group's account.
-  if (const auto* account = store.all.context().account; account != nullptr && account->session_room() <= 0)
-    guard += account->are_sessions_full() ? 'S' : 's';
-  return guard;
+    precondition += 'f'; // A shard's state hash lacks its group's account.
+  if (const auto* account = store.all.context().account; account != nullptr && account->session_budget() <= 0)
+    precondition += account->are_sessions_full() ? 'S' : 's';
+  return precondition;
 }
 
 bool starts_with_code(std::string_view entry, kv::opcode code) {
@@ -100,12 +100,12 @@ std::int64_t take_time_held_up(kv::command_reader& steps) {
   return static_cast<std::int64_t>(std::min(kv::ordered_at(first.substr(1)), longest));
 }
 
-std::string effects_entry(std::string_view guard, std::string_view wrapper, const effect_log& effects,
+std::string effects_entry(std::string_view precondition, std::string_view wrapper, const effect_log& effects,
                           std::int64_t held_up = 0) {
   std::string entry;
   entry.reserve(wrapper.size() + effects.steps().size() + 128);
   kv::append_opcode(entry, kv::opcode::effects);
-  for (const auto part : {guard, std::string_view{effects.denial()}, wrapper})
+  for (const auto part : {precondition, std::string_view{effects.denial()}, wrapper})
     kv::append_argument(entry, part);
   if (held_up > 0) {
     std::string step{"w"};
@@ -143,7 +143,7 @@ void apply_step(kv::databases& all, std::string_view step) {
   case 'c': {
     const scoped_value has_room{all.shared().is_full, false};
     const scoped_value no_scripts{all.context().scripts, nullptr};
-    const scoped_value counted_by_tip{all.context().reads, nullptr};
+    const scoped_value counted_by_fork{all.context().reads, nullptr};
     std::string unused;
     static_cast<void>(execute(all, content, true, unused, room_for_inner_reply(all)));
     break;
@@ -271,8 +271,8 @@ std::optional<script_denial> take_denial(std::string_view& answer) {
   return std::nullopt;
 }
 
-bool is_failed_guard(std::string_view answer) {
-  return answer.starts_with('-') && answer.substr(1).starts_with(guard_failed);
+bool is_failed_precondition(std::string_view answer) {
+  return answer.starts_with('-') && answer.substr(1).starts_with(precondition_failed);
 }
 
 std::string_view effect_log::add(char letter, std::string_view content) {
@@ -371,7 +371,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   if (limits.is_overdue) // Nothing has run, so the fork stays of use.
     return {aborted(fork.all, waited_too_long).content};
   const bool is_long_level = has_feature(fork.all.context().level, feature::long_scripts);
-  const auto guard = guard_of(fork);
+  const auto precondition = precondition_of(fork);
   script_request request{*asked.user, fork.users,           microseconds,
                          limits,      effect_log{fork.all}, {asked.wishes, limits.bytes}};
   request.accepts_repeats = asked.wishes.accepts_repeats;
@@ -399,7 +399,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
     std::string answer;
     const auto changes_before = fork.all.shared().changes - fork.all.shared().expired_keys;
     fork.execute(entry, answer);
-    if (fork.all.is_past_room() || is_budget_spent())
+    if (fork.all.is_over_budget() || is_budget_spent())
       throw script_aborted{std::string{script_lacks_room}};
     // A refusal is no result, so the session must not store it.
     if (starts_with_code(entry, kv::opcode::once) && !runner.refusal.empty() && !request.has_written
@@ -411,9 +411,9 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
     // A call that has not reached its script is its own wrapper. Replicas refuse it as the fork did.
     const bool keeps_entry = is_wrapper(entry) || request.effects.steps().empty();
     const auto held_up = is_long_level ? time_held_up(request, true) : 0;
-    evaluation result{effects_entry(guard, keeps_entry ? entry : "", request.effects, held_up), false, is_long_level};
+    evaluation result{effects_entry(precondition, keeps_entry ? entry : "", request.effects, held_up), false, is_long_level};
     if (TROUPE_MUTANT(effects_omit_watched_keys) && starts_with_code(entry, kv::opcode::exec))
-      result.content = effects_entry(guard, without_watched_keys(entry), request.effects, held_up);
+      result.content = effects_entry(precondition, without_watched_keys(entry), request.effects, held_up);
     if (result.content.size() > request.most_bytes)
       throw script_aborted{request.too_large(), true};
     if (fork.held_up != nullptr)
@@ -434,7 +434,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
 
 bool apply_effects(const effect_target& store, std::string_view content, std::string& out) {
   kv::command_reader parts{content};
-  const auto guard = parts.next();
+  const auto precondition = parts.next();
   const auto denial = parts.next();
   const auto wrapper = parts.next();
   const auto held_up = take_time_held_up(parts);
@@ -444,10 +444,10 @@ bool apply_effects(const effect_target& store, std::string_view content, std::st
   if (!scripts
       || (wrapper->empty() ? *scripts != 1 : !is_wrapper(*wrapper) && !starts_with_code(*wrapper, kv::opcode::call)))
     return false;
-  if (guard->empty() && (!wrapper->empty() || !kv::command_reader{parts}.next()->starts_with('r')))
+  if (precondition->empty() && (!wrapper->empty() || !kv::command_reader{parts}.next()->starts_with('r')))
     return false;
-  if (!guard->empty() && *guard != guard_of(store)) {
-    reply::append_error(out, guard_failed);
+  if (!precondition->empty() && *precondition != precondition_of(store)) {
+    reply::append_error(out, precondition_failed);
     return true;
   }
   if (store.held_up != nullptr)

@@ -62,7 +62,7 @@ struct script_denial {
 [[nodiscard]] std::optional<script_denial> take_denial(std::string_view& answer);
 
 /// Returns whether the answer says that effects were refused for their precondition.
-[[nodiscard]] bool is_failed_guard(std::string_view answer);
+[[nodiscard]] bool is_failed_precondition(std::string_view answer);
 
 /// Ends a request early. None of its changes counts, and the client gets this error.
 struct script_aborted {

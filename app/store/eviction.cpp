@@ -218,7 +218,7 @@ void eviction_sampler::sample(const kv::databases& all, unsigned database, evict
 bool apply_evict_entry(kv::databases& all, const memory_limits& limits, std::int64_t room, std::string_view argument,
                        std::string& out) {
   number_reader in{argument};
-  const auto wanted_room = in.next<std::int64_t>();
+  const auto wanted_budget = in.next<std::int64_t>();
   std::vector<eviction_candidate> victims;
   while (!in.rest().empty() && victims.size() < most_victims_of_entry) {
     auto& each = victims.emplace_back();
@@ -229,7 +229,7 @@ bool apply_evict_entry(kv::databases& all, const memory_limits& limits, std::int
   if (!in.complete() || !has_feature(all.context().level, feature::eviction))
     return false;
   const auto policy = policy_in_force(all, limits.policy);
-  for (std::size_t i = 0; i < victims.size() && policy != eviction_policy::noeviction && room < wanted_room; ++i) {
+  for (std::size_t i = 0; i < victims.size() && policy != eviction_policy::noeviction && room < wanted_budget; ++i) {
     if (i % kv::trie_prefetch::most_keys == 0)
       prefetch_victims(all, std::span{victims}.subspan(i));
     const auto& each = victims[i];

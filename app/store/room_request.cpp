@@ -15,7 +15,7 @@ constexpr std::int64_t milliseconds_of_room_request = 2000;
 
 /// Returns what keys of `key_bytes` take from the room that eviction can make. The groups of a node evict in equal
 /// parts.
-std::uint64_t room_taken_by(std::uint64_t key_bytes, const memory_limits& limits) {
+std::uint64_t budget_taken_by(std::uint64_t key_bytes, const memory_limits& limits) {
   const auto groups = limits.limit / reserve_part / std::max<std::int64_t>(limits.reserve, 1);
   return key_bytes * static_cast<std::uint64_t>(std::clamp<std::int64_t>(groups, 1, 256));
 }
@@ -34,7 +34,7 @@ std::string want_room_entry(std::uint64_t bytes, unsigned database, std::span<co
 }
 
 // Nobody counts the bytes of the keys with a deadline, so a volatile policy might evict them all in vain.
-std::uint64_t room_by_eviction(kv::databases& all) {
+std::uint64_t budget_by_eviction(kv::databases& all) {
   const auto* account = all.context().account;
   if (account == nullptr || account->limits.reserve <= 0 || all.shared().notes.is_importing()
       || kv::is_volatile(static_cast<kv::eviction_policy>(account->limits.policy)))
@@ -62,7 +62,7 @@ bool apply_want_room(kv::databases& all, std::string_view argument, room_request
     out += room_is_free;
   } else if (account->limits.policy == 0) { // Eviction pauses while a node is short of memory.
     out += std::cmp_greater(bytes, account->limits.capacity) ? room_is_impossible : room_is_awaited;
-  } else if (bytes + room_taken_by(key_bytes, account->limits) > room_by_eviction(all)) {
+  } else if (bytes + budget_taken_by(key_bytes, account->limits) > budget_by_eviction(all)) {
     out += room_is_impossible;
   } else {
     const auto now = all.clock().now;

@@ -36,6 +36,6 @@ struct room_request {
                                    std::string& out);
 
 /// Returns the most bytes that eviction can surely free for one write; 0 if it can promise none.
-[[nodiscard]] std::uint64_t room_by_eviction(kv::databases& all);
+[[nodiscard]] std::uint64_t budget_by_eviction(kv::databases& all);
 
 } // namespace troupe::commands

@@ -242,7 +242,7 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
   // A write is judged before it runs, and a read by its reply. The session's last reply is about to make room.
   const auto* account = all.context().account;
   const auto room = account == nullptr ? memory_limits::unbounded
-                                       : account->session_room() + static_cast<std::int64_t>(known ? known->size() : 0);
+                                       : account->session_budget() + static_cast<std::int64_t>(known ? known->size() : 0);
   if ((!known && account != nullptr && account->are_sessions_full())
       || (room <= 0 && wrapped->may_be_large() && !wrapped->is_pure_read()))
     return refuse(session_share_is_used);

@@ -83,7 +83,7 @@ bool transaction_fits(kv::databases& all, std::span<const std::string_view> comm
     std::uint64_t work = 0;
     trial.context().transaction_work = &work;
     std::string unused;
-    for (auto each = calls.begin(); each != calls.end() && !trial.is_past_room(); ++each, unused.clear())
+    for (auto each = calls.begin(); each != calls.end() && !trial.is_over_budget(); ++each, unused.clear())
       execute(trial, each->header, each->arguments, true, unused);
     trial.context().transaction_work = nullptr;
   });

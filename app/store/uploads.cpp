@@ -82,14 +82,14 @@ bool uploads::take_piece(kv::databases& all, std::string_view content, std::stri
   // A deposed leader may deliver a piece late, when its client has begun the next upload.
   if (const auto old = all_.find(owner); offset == 0 && old != all_.end() && old->second.number <= number)
     all_.erase(old);
-  const bool may_await_room = offset == 0 && size <= room_by_eviction(all);
+  const bool may_await_budget = offset == 0 && size <= budget_by_eviction(all);
   if (offset == 0 && all.context().account != nullptr
-      && (all.shared().is_full || !(may_await_room || has_room_for(all, size)))) {
+      && (all.shared().is_full || !(may_await_budget || has_room_for(all, size)))) {
     reply::append_error(out, all.shared().is_full ? std::string{out_of_memory} : cannot_fit(all, size));
     return true;
   }
   if (offset == 0 && size > 0 && !all.shared().is_full && has_room(size)
-      && ((may_await_room && all_.empty()) || has_room_for(all, this->bytes() + size)))
+      && ((may_await_budget && all_.empty()) || has_room_for(all, this->bytes() + size)))
     all_.try_emplace(std::string{owner}, upload{number, size, 0, {now, *key, std::string_view{}}});
   const auto found = all_.find(owner);
   auto* one = found != all_.end() ? &found->second : nullptr;
@@ -98,7 +98,7 @@ bool uploads::take_piece(kv::databases& all, std::string_view content, std::stri
     return true;
   }
   one->arrived.extend(now, *bytes, offset + bytes->size() >= believed_after_bytes ? size : 0);
-  one->due = all.clock().now + patience;
+  one->due = all.clock().now + timeout;
   out += reply::ok;
   return true;
 }
@@ -125,7 +125,7 @@ bool uploads::execute_call(kv::databases& all, std::string_view content, std::st
   // Its node repeats the command, or ends the upload.
   const bool lacks_room = all.context().lacks_room || (all.context().account != nullptr && all.shared().is_full);
   if (lacks_room && command_of(asked->arguments).takes_memory()) {
-    taken.mapped().due = all.clock().now + patience;
+    taken.mapped().due = all.clock().now + timeout;
     all_.insert(std::move(taken));
   }
   return true;

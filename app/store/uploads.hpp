@@ -51,7 +51,7 @@ public:
   static constexpr std::uint64_t most_bytes = std::uint64_t{64} << 20;
   static constexpr std::uint64_t most_bytes_of_all = std::uint64_t{1} << 30;
   /// An upload is dropped this many milliseconds of log time after its last piece. Its node may have died.
-  static constexpr std::int64_t patience = 30'000;
+  static constexpr std::int64_t timeout = 30'000;
 
   /// An upload as a snapshot holds it. Any thread may read and destroy a row while the upload goes on.
   struct row {

@@ -80,7 +80,7 @@ std::string size(model_step& c) {
 
 /// All of it, in order.
 template <type what>
-std::string tell_all(model_step& c) {
+std::string reply_all(model_step& c) {
   const auto value = c.value(c[1], what);
   c.read_fields(value);
   return all_of(value.items);
@@ -176,7 +176,7 @@ std::string zpopmin(model_step& c) {
 }
 
 template <type what>
-std::string behind_member(model_step& c) {
+std::string after_member(model_step& c) {
   auto value = c.value(c[1], what);
   c.read_fields(value, c[2]);
   const auto at = member(value, c[2]);
@@ -248,14 +248,14 @@ constexpr std::array collection_rows{
     row{"SREM", false, 1, remove<type::set>},
     row{"SMOVE", false, 2, smove},
     row{"SISMEMBER", true, 1, sismember},
-    row{"SMEMBERS", true, 1, tell_all<type::set>},
+    row{"SMEMBERS", true, 1, reply_all<type::set>},
     row{"SCARD", true, 1, size<type::set>},
     row{"ZADD", false, 1, zadd},
     row{"ZINCRBY", false, 1, zincrby},
     row{"ZREM", false, 1, remove<type::sorted_set>},
     row{"ZPOPMIN", false, 1, zpopmin},
-    row{"ZRANGE", true, 1, tell_all<type::sorted_set>},
-    row{"ZSCORE", true, 1, behind_member<type::sorted_set>},
+    row{"ZRANGE", true, 1, reply_all<type::sorted_set>},
+    row{"ZSCORE", true, 1, after_member<type::sorted_set>},
     row{"ZCARD", true, 1, size<type::sorted_set>},
     row{"HSET", false, 1, hset},
     row{"HSETEX", false, 1, hsetex},
@@ -263,8 +263,8 @@ constexpr std::array collection_rows{
     row{"HPERSIST", false, 1, change_field_deadline},
     row{"HINCRBY", false, 1, hincrby},
     row{"HDEL", false, 1, remove<type::hash>},
-    row{"HGET", true, 1, behind_member<type::hash>},
-    row{"HGETALL", true, 1, tell_all<type::hash>},
+    row{"HGET", true, 1, after_member<type::hash>},
+    row{"HGETALL", true, 1, reply_all<type::hash>},
     row{"HLEN", true, 1, size<type::hash>},
 };
 

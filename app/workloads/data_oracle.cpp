@@ -110,7 +110,7 @@ void data_oracle::judge(operation_id id, const data_request& request, std::strin
       const auto at = changed_at_.find(key);
       return at != changed_at_.end() && at->second > request.since;
     });
-    if (answer == not_carried_out && !request.watched.empty())
+    if (answer == not_executed && !request.watched.empty())
       return; // It may fail for no reason: several keys share one note of when they were changed.
     if (changed != request.watched.end())
       return fail(id, request, answer,

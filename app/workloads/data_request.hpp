@@ -37,7 +37,7 @@ struct data_request {
 /// For people.
 [[nodiscard]] std::string words_of(const data_request& request);
 /// The answer of a transaction that a watched key has kept from being carried out.
-inline constexpr std::string_view not_carried_out = "*-1\r\n";
+inline constexpr std::string_view not_executed = "*-1\r\n";
 
 /// Draws what clients ask. Keys are few, and most of them are of one type for most of the time. Once clients have done
 /// something with the keys of a group some hundred times they turn to other ones: what they saw of it can be searched.

@@ -148,7 +148,7 @@ void data_history::answered(operation_id id, std::string_view answer, event_ordi
   if (found == calls_.end())
     return;
   auto& call = found->second;
-  if (call.request.what == kind::transaction && answer == not_carried_out)
+  if (call.request.what == kind::transaction && answer == not_executed)
     return forget(id);
   call.returned = at;
   call.answer = answer;

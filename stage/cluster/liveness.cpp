@@ -63,7 +63,7 @@ private:
     demand_calm_links();
     if (core_.size() > quorum())
       demand_quiet_return();
-    demand_repair();
+    demand_log_repair();
   }
 
   // The healed quorum has a majority of only some groups. `progress_watch` knows which shards must serve meanwhile.
@@ -74,7 +74,7 @@ private:
     const auto all = world_.ids();
     core_ = {all.begin(), all.end()};
     world_.faults().heal(core_);
-    await_repair(core_);
+    await_log_repair(core_);
     if (world_.members().has_begun() || world_.able() != all)
       world_.members().demand_all();
     world_.shards().demand_settled();
@@ -228,24 +228,24 @@ private:
            + text(world_.leader_changes() - before) + " times for that");
   }
 
-  [[nodiscard]] bool awaits_repair(peer_id id) const {
+  [[nodiscard]] bool awaits_log_repair(peer_id id) const {
     return world_.is_alive(id) && world_.has_loss(id) && !world_.damage().at(id).has_lied;
   }
 
-  void demand_repair() {
+  void demand_log_repair() {
     auto healed = core_;
     for (const auto id : world_.ids())
-      if (awaits_repair(id))
+      if (awaits_log_repair(id))
         healed.insert(id);
     if (healed.size() == core_.size())
       return;
     world_.faults().heal(healed);
-    await_repair(healed);
+    await_log_repair(healed);
   }
 
   // L6: whoever lost part of a log is repaired, and has a say again.
-  void await_repair(const std::set<peer_id>& healed) {
-    const auto waits = [&] { return std::ranges::any_of(healed, [&](peer_id id) { return awaits_repair(id); }); };
+  void await_log_repair(const std::set<peer_id>& healed) {
+    const auto waits = [&] { return std::ranges::any_of(healed, [&](peer_id id) { return awaits_log_repair(id); }); };
     const auto patience = runtime_.now() + 20 * slowest_;
     while (waits() && runtime_.now() < patience)
       runtime_.run_for(slowest_ / 4);

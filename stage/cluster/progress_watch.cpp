@@ -18,7 +18,7 @@ constexpr std::ptrdiff_t least_failures = 4;
 duration progress_watch::settling_time() const {
   const auto& shards = world_.knobs().shards;
   return 6 * world_.slowest_timeout() + static_cast<std::int64_t>(most_entries_behind) * world_.time_per_entry()
-      + (shards ? std::chrono::seconds{1} + shards->moves.patience : duration::zero());
+      + (shards ? std::chrono::seconds{1} + shards->moves.timeout : duration::zero());
 }
 
 void progress_watch::answered(const direct_operation& one) {

@@ -109,7 +109,7 @@ std::shared_ptr<durable_model> shard_watch::open_replica(peer_id id, group_id gr
 std::shared_ptr<state_machine> shard_watch::observe_root(peer_id id, const std::shared_ptr<state_machine>& root) {
   const auto& map = dynamic_cast<const sharding::root_machine&>(*root).map();
   return std::make_shared<observed_machine>(root, [this, id, &map](const command& applied) {
-    if (!applied.content.starts_with(sharding::controller_mark))
+    if (!applied.content.starts_with(sharding::controller_prefix))
       return;
     world_.note_applied(id, applied);
     if (applied.index <= map_index_)

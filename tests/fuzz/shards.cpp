@@ -90,7 +90,7 @@ void check_controller(fuzz::input& in) {
   controller own{shards};
   while (!in.empty()) {
     const auto bytes = in.bytes(in.byte());
-    const auto content = std::string{controller_mark}.append(bytes);
+    const auto content = std::string{controller_prefix}.append(bytes);
     static_cast<void>(read_result(bytes));
     static_cast<void>(read_result(own.query(content)));
     auto restarted = controller::load(own.save());

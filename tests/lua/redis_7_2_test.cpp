@@ -25,7 +25,7 @@ struct at_both_levels : scripted_gateway {
     return core.node().level < 4 ? in_7_0 : in_7_2;
   }
 
-  void deliver_news() {
+  void deliver_updates() {
     for (const auto& each : std::exchange(news, {}))
       step(each);
     turn_ends();
@@ -34,7 +34,7 @@ struct at_both_levels : scripted_gateway {
   std::string ask(std::uint64_t id, const std::string& commands) {
     auto all = run(id, commands);
     while (!news.empty() || is_reminded) {
-      deliver_news();
+      deliver_updates();
       all += run(id, "");
     }
     std::istringstream lines{all};
@@ -161,7 +161,7 @@ TEST_CASE_FIXTURE(at_both_levels,
     const auto batch = ++answered;
     evaluate(batch);
     const auto answer = executes(batch);
-    deliver_news();
+    deliver_updates();
     delivers(batch, answer);
     return ask("");
   };

@@ -156,7 +156,7 @@ TEST_CASE("Effects that meet another state, and requests that reach the log, cha
   const auto request = request_of(entry_of({"EVAL", "return redis.call('incr','n')", "0"}));
   const auto effects = both.leader.fork()->evaluate(both.next(request), both.limits).content;
   both.ask({"SET", "n", "5"});
-  CHECK(commands::is_failed_guard(both.apply(effects)));
+  CHECK(commands::is_failed_precondition(both.apply(effects)));
   CHECK(both.apply(request).starts_with("-ERR the leader gave up"));
   CHECK(both.apply(entry_of({"EVAL", "return redis.call('incr','n')", "0"})).starts_with("-ERR"));
   CHECK(both.ask({"GET", "n"}) == "$1\r\n5\r\n");
@@ -633,7 +633,7 @@ TEST_CASE("A lease does not run while a script holds up the log") {
     both.limits.time = std::chrono::seconds{40};
     both.apply(piece(0));
     both.eval(source);
-    both.log_time += 1000 * (commands::uploads::patience + 10'000);
+    both.log_time += 1000 * (commands::uploads::timeout + 10'000);
     CHECK((both.apply(piece(1)) == "+OK\r\n") == survives);
   }
 }

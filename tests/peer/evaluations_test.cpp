@@ -19,7 +19,7 @@ struct scribe final : state_machine, view_holder {
     if (commands.front().content == "abandon")
       throw fork_abandoned{};
     if (commands.front().content == "copy") {
-      allocation_meter::note(tip::most_cost_bytes / 2 + 1);
+      allocation_meter::note(speculative_state::most_cost_bytes / 2 + 1);
       ++*copies;
       had_dropped_views_in_command = has_dropped_views;
     }
@@ -267,7 +267,7 @@ TEST_CASE_FIXTURE(evaluating_leader, "A request is evaluated again only when its
 
 TEST_CASE_FIXTURE(evaluating_leader, "A mark covers a whole block only if that has waited for many marks") {
   request();
-  for (std::uint64_t i = 0; i < evaluations::most_single_marks; ++i) {
+  for (std::uint64_t i = 0; i < evaluations::most_single_intents; ++i) {
     CHECK_FALSE(asked.back().marks_whole_block);
     answer({{}, {single_entry(entry_kind::mark, encode(request_name{}))}});
     commit();
@@ -275,7 +275,7 @@ TEST_CASE_FIXTURE(evaluating_leader, "A mark covers a whole block only if that h
   CHECK(asked.back().marks_whole_block);
   request();
   answer({command_of("result")});
-  REQUIRE(asked.size() == evaluations::most_single_marks + 2);
+  REQUIRE(asked.size() == evaluations::most_single_intents + 2);
   CHECK_FALSE(asked.back().marks_whole_block);
 }
 
@@ -406,7 +406,7 @@ TEST_CASE("The tip of a large state outlives an entry only while requests are de
 }
 
 TEST_CASE("Requests are dense if their forks would take much of the time") {
-  tip_policy policy;
+  speculation_policy policy;
   instant now;
   const auto keeps_tip_at = [&](duration gap, duration cost, int requests = 1) {
     for (int block = 0; block < 200; ++block) {
@@ -414,7 +414,7 @@ TEST_CASE("Requests are dense if their forks would take much of the time") {
       for (int i = 1; i < requests; ++i)
         policy.note_request();
     }
-    return policy.keeps_tip(1 << 20);
+    return policy.keeps_fork(1 << 20);
   };
   CHECK_FALSE(keeps_tip_at(50ms, 5ms));
   CHECK(keeps_tip_at(50ms, 20ms));

@@ -75,7 +75,7 @@ TEST_CASE("The controller refuses bad changes by their cause, and changes nothin
   CHECK(why_refused(map, {kind::create, {}, {{peer_id{1}}, {peer_id{1}}}}) == "a node is named twice");
   CHECK(why_refused(map, {.what = kind::leave, .groups = {group_id{1}}, .based_on = 7}).ends_with("changed meanwhile"));
   const auto whole = encode(rebalance_over(4));
-  for (auto size = controller_mark.size(); size < whole.size(); ++size)
+  for (auto size = controller_prefix.size(); size < whole.size(); ++size)
     CHECK(read_result(map.apply(whole.substr(0, size))).why == "the change is malformed");
   CHECK(map.save() == before);
 }
@@ -192,7 +192,7 @@ TEST_CASE("A repeated command gets its reply after its shard has left, and after
   one.machine.load(*view_of(bytes));
   CHECK(one.machine.state_hash() == hash);
   CHECK(one.send({operation_kind::client, 0, 1}, content, 2) == reply);
-  CHECK(one.send({operation_kind::client, 0, 1}, content, 99).front() == static_cast<char>(verdict::out_of_turn));
+  CHECK(one.send({operation_kind::client, 0, 1}, content, 99).front() == static_cast<char>(verdict::out_of_sequence));
   CHECK(one.machine.state_hash() == hash);
 }
 
@@ -256,9 +256,9 @@ TEST_CASE("A held operation pauses only for a group that its shard waits for") {
 
 TEST_CASE("A slow query gets the answer of its first copy, and no other copy's answers follow") {
   using namespace std::chrono_literals;
-  struct final : lane::listener {
+  struct final : group_session::listener {
     void answered(routed_operation&& /*done*/, verdict /*what*/, std::string_view answer,
-                  lane::shared_parts /*shared*/) override {
+                  group_session::shared_parts /*shared*/) override {
       all += answer;
     }
     void refused(routed_operation&& /*done*/, refusal /*why*/) override { all += '-'; }
@@ -270,7 +270,7 @@ TEST_CASE("A slow query gets the answer of its first copy, and no other copy's a
     return list;
   };
   const instant start{};
-  lane queries{operation::query, {peer_id{1}, 1}, {1000, 1000, 500ms}};
+  group_session queries{operation::query, {peer_id{1}, 1}, {1000, 1000, 500ms}};
   const routed_operation query{origin::caller, operation::query, {}, {}, {}, 0, {}, start + 5s};
   queries.add(query);
   REQUIRE(queries.next_batch(1, start));

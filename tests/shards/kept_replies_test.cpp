@@ -79,7 +79,7 @@ TEST_CASE_FIXTURE(replica, "The large replies of a node that is gone expire, and
   send(1, 1, large);
   send(2, 1, large);
   machine.expire_replies();
-  now += reply_table::patience;
+  now += reply_table::timeout;
   send(2, 2, "small");
   machine.expire_replies();
   CHECK(machine.reply_bytes() == 1001);
@@ -92,7 +92,7 @@ TEST_CASE_FIXTURE(replica, "The small replies of a node that is gone expire late
   send(1, 2, "small");
   const auto before = machine.state_hash();
   machine.expire_replies();
-  now += reply_table::patience_with_small;
+  now += reply_table::small_reply_timeout;
   machine.expire_replies();
   CHECK(machine.state_hash() == before);
   replica loaded;
@@ -119,7 +119,7 @@ TEST_CASE_FIXTURE(replica, "At level 2 a group keeps every reply, as release 0.3
     send(1, number, large);
   send(1, 11, "read");
   machine.expire_replies();
-  now += reply_table::patience;
+  now += reply_table::timeout;
   machine.expire_replies();
   CHECK(send(1, 10, large) == answer_of(verdict::executed, large));
   CHECK(send(1, 11, "read") == answer_of(verdict::executed, "read"));

@@ -64,7 +64,7 @@ struct modelled_move {
     } else if (asked.kind == operation_kind::add_part) {
       now += 100ms;
       backlog += (keeps_pace && driver.pace() != 0 ? std::min(written, 3 * driver.pace()) : written) / 10;
-      driver.set_room(room ? std::optional{*room - std::min(*room, backlog)} : std::nullopt);
+      driver.set_free_memory(room ? std::optional{*room - std::min(*room, backlog)} : std::nullopt);
       longest_backlog = std::max(longest_backlog, backlog);
       parts = step.part + 1;
       is_built = step.kind == part_kind::commands;
@@ -423,7 +423,7 @@ TEST_CASE("A move needs room only at the nodes that lack its shard, beside the e
     report.sizes[group_id{1}][1].bytes = 10 * mib;
     report.room = room;
     picture.receive(node, report, {});
-    return picture.why_no_room(map, 0, move);
+    return picture.why_no_memory(map, 0, move);
   };
   CHECK(why_with(two, 0) == "");
   CHECK(why_with(three, 150 * mib).starts_with("node 3 needs 169 MiB"));

@@ -358,7 +358,7 @@ TEST_CASE("A new disk may pass its limit for the shards of its old one, if they 
   all.apply(encode(whole.plan));
   for (const auto& [shard, move] : all.map().moves) {
     CHECK(!picture.is_full(all.map(), move.to, move.from));
-    CHECK(picture.why_no_room(all.map(), shard, move) == "");
+    CHECK(picture.why_no_memory(all.map(), shard, move) == "");
   }
 }
 

@@ -60,7 +60,7 @@ struct tight_cluster {
   [[nodiscard]] bool may_move(const std::vector<node_mask>& placement, shard_id shard, node_mask to) const {
     for (std::size_t node = 0; node < zones.size(); ++node)
       if (((to & ~placement[shard]) >> node & 1) != 0
-          && used(placement, node) + room_for_move(facts.bytes[shard]) >= limits[node])
+          && used(placement, node) + memory_for_move(facts.bytes[shard]) >= limits[node])
         return false;
     const auto staying = placement[shard] & ~1U;
     return (to & 1) == 0 && (!pinned.contains(shard) || (to & staying) == staying);

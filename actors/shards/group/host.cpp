@@ -122,13 +122,13 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
   const auto header = take_header(in);
   const auto by = take_number(in);
   if (!in.sound())
-    return add_verdict(answers, verdict::out_of_turn);
+    return add_verdict(answers, verdict::out_of_sequence);
   if (header.kind > operation_kind::discard)
     throw std::runtime_error{"entry " + std::to_string(entry.index.value())
                              + " has a step that this release does not know; start the node with a newer release"};
   const auto ruling = replies_.admit(by);
   if (ruling.new_reply == nullptr)
-    return ruling.old_reply != nullptr ? answers.add(*ruling.old_reply) : add_verdict(answers, verdict::out_of_turn);
+    return ruling.old_reply != nullptr ? answers.add(*ruling.old_reply) : add_verdict(answers, verdict::out_of_sequence);
   auto& reply = *ruling.new_reply;
   reply += static_cast<char>(verdict::executed);
   const bool is_bounded = has_feature(header.level, feature::bounded_replies);

@@ -33,7 +33,7 @@ std::uint64_t hosted_shard::copied_move() const {
 }
 
 std::uint64_t hosted_shard::arrived_bytes() const {
-  return machine_ ? room_for_move(machine_->measure_state().bytes) : view_.held_bytes();
+  return machine_ ? memory_for_move(machine_->measure_state().bytes) : view_.held_bytes();
 }
 
 move_report hosted_shard::report() const {

@@ -43,7 +43,7 @@ public:
   [[nodiscard]] const std::shared_ptr<state_machine>& machine() const { return machine_; }
   /// Returns the highest level that has come with a command of the shard, in any group.
   [[nodiscard]] versioned_level level() const { return level_; }
-  /// Returns how much of `room_for_move` the shard or its copy no longer needs here.
+  /// Returns how much of `memory_for_move` the shard or its copy no longer needs here.
   [[nodiscard]] std::uint64_t arrived_bytes() const;
   [[nodiscard]] move_report report() const;
   [[nodiscard]] std::uint64_t hash() const;

@@ -54,7 +54,7 @@ inline constexpr std::uint32_t kinds_per_level = 32;
 enum class verdict : char {
   executed = 0,
   wrong_epoch = 1, ///< The group does not serve the shard in that epoch. The command has used up its number.
-  out_of_turn = 2, ///< An earlier command is missing, or the sender has given this one up. This copy did nothing.
+  out_of_sequence = 2, ///< An earlier command is missing, or the sender has given this one up. This copy did nothing.
   // From level 3 on, for a copy of a command that has run:
   reply_dropped = 3, ///< Its reply has not fitted the group's share.
   repeat = 4,        ///< It is a read whose reply no replica keeps. The sender submits it anew.

@@ -56,11 +56,11 @@ void reply_table::bound_newest(const command_number& by, std::size_t most_bytes)
 void reply_table::expire(instant now) {
   for (auto& [node, each] : sessions_) {
     each.idle_since = each.idle_since.value_or(now);
-    if (!each.replies.empty() && now - *each.idle_since >= patience_with_small) {
+    if (!each.replies.empty() && now - *each.idle_since >= small_reply_timeout) {
       each.expired = std::exchange(each.replies, {}).size();
       each.bytes = 0;
     }
-    if (each.bytes == 0 || now - *each.idle_since < patience)
+    if (each.bytes == 0 || now - *each.idle_since < timeout)
       continue;
     for (auto& reply : each.replies)
       if (bytes_if_large(reply) > 0)

@@ -19,9 +19,9 @@ public:
   /// A reply up to this size is always kept. The sender's `group_session` bounds their number.
   static constexpr std::size_t small_bytes = 256;
   /// A node that has sent no command for so long has given up its last ones, or is gone.
-  static constexpr auto patience = std::chrono::seconds{15};
+  static constexpr auto timeout = std::chrono::seconds{15};
   /// After this silence, a node's small replies are dropped, too.
-  static constexpr auto patience_with_small = std::chrono::minutes{10};
+  static constexpr auto small_reply_timeout = std::chrono::minutes{10};
 
   struct ruling {
     /// The command is the next of its session. Its reply must be written here, before the next call.

@@ -21,7 +21,7 @@ public:
 };
 
 bool is_for_controller(const command& each) {
-  return !each.is_timer && each.content.starts_with(controller_mark);
+  return !each.is_timer && each.content.starts_with(controller_prefix);
 }
 
 } // namespace
@@ -60,7 +60,7 @@ std::size_t root_machine::apply(std::span<const command> commands, answer_list& 
 }
 
 void root_machine::query(std::string_view content, answer_list& answers) {
-  if (content.starts_with(controller_mark))
+  if (content.starts_with(controller_prefix))
     answers.add(controller_.query(content));
   else
     program_->query(content, answers);

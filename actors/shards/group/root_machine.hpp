@@ -31,7 +31,7 @@ public:
   [[nodiscard]] std::optional<std::int64_t> time_offset() const override { return program_->time_offset(); }
   void set_time_back(const command& at, std::int64_t offset) override { program_->set_time_back(at, offset); }
   [[nodiscard]] bool needs_evaluation(std::string_view content) const override {
-    return !content.starts_with(controller_mark) && program_->needs_evaluation(content);
+    return !content.starts_with(controller_prefix) && program_->needs_evaluation(content);
   }
   [[nodiscard]] std::unique_ptr<state_machine> fork() override;
   [[nodiscard]] evaluation evaluate(const command& request, const evaluation_limits& limits) override {

@@ -29,14 +29,14 @@ constexpr node_bits without_lowest(node_bits nodes) {
 ///
 /// `next_move` is a greedy rule, which looks at nothing but the placement. Where following it fails, a breadth-first
 /// search finds the nearest placement from which it succeeds. So each move shortens the way that a later search finds.
-class room_search {
+class capacity_search {
 public:
   struct move {
     std::size_t shard = 0; ///< An index into `shards_`.
     node_bits to = 0;      ///< All its members afterwards.
   };
 
-  room_search(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving,
+  capacity_search(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving,
               std::uint64_t steps)
       : steps_{steps} {
     for (const auto& [id, node] : facts.nodes)
@@ -52,9 +52,9 @@ public:
     add_shards(map, facts, leaving);
   }
 
-  [[nodiscard]] room_plan plan(const shard_map& map, const cluster_facts& facts) {
+  [[nodiscard]] capacity_plan plan(const shard_map& map, const cluster_facts& facts) {
     auto best = follow_rule({});
-    auto verdict = best.waiting == 0 ? room_verdict::fits : room_verdict::nothing_fits;
+    auto verdict = best.waiting == 0 ? capacity_verdict::fits : capacity_verdict::nothing_fits;
     if (best.waiting > 0 && may_fit())
       verdict = search(best);
     plan_draft draft{map, facts};
@@ -144,7 +144,7 @@ private:
   }
 
   [[nodiscard]] node_bits with_room(const placement& at, std::size_t shard, node_bits nodes) const {
-    const auto need = room_for_move(shards_[shard].bytes);
+    const auto need = memory_for_move(shards_[shard].bytes);
     for (auto left = nodes; left != 0; left = without_lowest(left))
       if (const auto node = std::countr_zero(left); at.room[node] <= need)
         nodes &= ~bit_of(node);
@@ -206,7 +206,7 @@ private:
         if (!waits(shard, members))
           return move{shard, members};
       }
-      const auto need = room_for_move(shards_[shard].bytes) + 1;
+      const auto need = memory_for_move(shards_[shard].bytes) + 1;
       for (auto left = candidates(shard, members); left != 0; left = without_lowest(left))
         lacks[std::countr_zero(left)] = need - at.room[std::countr_zero(left)]; // The smallest shard comes last.
     }
@@ -294,7 +294,7 @@ private:
   }
 
   /// Replaces `best` if it finds a way for all shards.
-  [[nodiscard]] room_verdict search(way& best) {
+  [[nodiscard]] capacity_verdict search(way& best) {
     std::set<std::uint64_t> seen{start_.hash};
     for (std::deque<std::vector<move>> queue(1); !queue.empty() && steps_ > 0; queue.pop_front()) {
       const auto at = after(queue.front());
@@ -308,11 +308,11 @@ private:
         queue.emplace_back(queue.front()).push_back(next);
         if (auto found = follow_rule(queue.back()); found.waiting == 0) {
           best = std::move(found);
-          return room_verdict::fits;
+          return capacity_verdict::fits;
         }
       }
     }
-    return steps_ > 0 ? room_verdict::nothing_fits : room_verdict::unknown;
+    return steps_ > 0 ? capacity_verdict::nothing_fits : capacity_verdict::unknown;
   }
 
   /// Returns the moves of `whole` that need no other one. Those after a skipped move count only if they shorten the
@@ -327,7 +327,7 @@ private:
       if (!moved.insert(each.shard).second || with_room(at, each.shard, added) != added)
         continue;
       for (auto left = added; left != 0; left = without_lowest(left))
-        at.room[std::countr_zero(left)] -= room_for_move(shards_[each.shard].bytes);
+        at.room[std::countr_zero(left)] -= memory_for_move(shards_[each.shard].bytes);
       in_order += &each == &whole.moves[in_order] ? 1 : 0;
       moves.push_back(each);
     }
@@ -358,9 +358,9 @@ private:
 
 } // namespace
 
-room_plan plan_room(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving,
+capacity_plan plan_capacity(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving,
                     std::uint64_t steps) {
-  return room_search{map, facts, leaving, steps}.plan(map, facts);
+  return capacity_search{map, facts, leaving, steps}.plan(map, facts);
 }
 
 shard_plan plan_without_blocked_moves(const shard_map& map, const cluster_facts& facts) {

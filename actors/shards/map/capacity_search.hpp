@@ -6,16 +6,16 @@
 
 namespace troupe::sharding {
 
-enum class room_verdict : std::uint8_t {
+enum class capacity_verdict : std::uint8_t {
   fits,         ///< Some moves give all shards their copies.
   nothing_fits, ///< No moves do.
   unknown,      ///< The search has reached its bound.
 };
 
-struct room_plan {
+struct capacity_plan {
   /// The next moves, which can run in any order. Unless all shards fit, they lead to the copies of some.
   shard_plan plan;
-  room_verdict verdict = room_verdict::unknown;
+  capacity_verdict verdict = capacity_verdict::unknown;
 };
 
 /// A step looks at one shard in one placement.
@@ -24,7 +24,7 @@ inline constexpr std::uint64_t most_search_steps = 500'000;
 /// Call it again when the moves have ended, and the nodes have reported their room. It then comes closer each time.
 /// No move passes a node's room, or the zones' limit of `plan_successors`. A pinned shard only gets its missing copies.
 /// The map must have no shard to move.
-[[nodiscard]] room_plan plan_room(const shard_map& map, const cluster_facts& facts,
+[[nodiscard]] capacity_plan plan_capacity(const shard_map& map, const cluster_facts& facts,
                                   const std::set<group_member>& leaving, std::uint64_t steps = most_search_steps);
 
 /// Leaves each shard with its owner whose move was cancelled, and still lacks room. Else no search could begin.

@@ -9,11 +9,11 @@ namespace troupe::sharding {
 
 namespace {
 
-/// Follows `controller_mark`. Never renumbered.
+/// Follows `controller_prefix`. Never renumbered.
 enum class controller_code : std::uint8_t { change = 1, close = 2, query = 3, plan = 4, give_up = 8, end_salvage = 9 };
 
 std::string marked(controller_code code) {
-  std::string content{controller_mark};
+  std::string content{controller_prefix};
   put_numbers(content, code);
   return content;
 }
@@ -186,7 +186,7 @@ controller::controller(std::uint32_t shards) {
 }
 
 std::string controller::apply(std::string_view content) {
-  number_reader in{content.substr(controller_mark.size())};
+  number_reader in{content.substr(controller_prefix.size())};
   const auto code = in.next<controller_code>();
   if (code == controller_code::close) {
     const auto shard = in.next<shard_id>();
@@ -221,7 +221,7 @@ std::string controller::apply(std::string_view content) {
 }
 
 std::string controller::query(std::string_view content) const {
-  number_reader in{content.substr(controller_mark.size())};
+  number_reader in{content.substr(controller_prefix.size())};
   const auto code = in.next<controller_code>();
   const auto number = take_optional(in);
   if (code != controller_code::query || !in.complete())

@@ -10,7 +10,7 @@
 namespace troupe::sharding {
 
 /// Begins every command and query for the controller. All others of group 0 are the program's.
-inline constexpr std::string_view controller_mark = "\xff\xfeSH";
+inline constexpr std::string_view controller_prefix = "\xff\xfeSH";
 
 
 inline constexpr std::string_view map_has_changed = "the shard map has changed meanwhile";
@@ -69,7 +69,7 @@ public:
   /// Starts from an existing map, for a dry run.
   explicit controller(shard_map map) : map_{std::move(map)} {}
 
-  /// Both take content that begins with `controller_mark`, and return the answer. They refuse malformed content.
+  /// Both take content that begins with `controller_prefix`, and return the answer. They refuse malformed content.
   [[nodiscard]] std::string apply(std::string_view content);
   [[nodiscard]] std::string query(std::string_view content) const;
 

@@ -36,9 +36,9 @@ std::string ids_with_commas(const std::set<peer_id>& nodes) {
 }
 
 /// No verdict: the search is still to come.
-obstacle lack_of_room(std::size_t shards, std::optional<room_verdict> verdict) {
+obstacle lack_of_capacity(std::size_t shards, std::optional<capacity_verdict> verdict) {
   auto why = text(shards) + " shards find no connected node with room in a suitable zone";
-  if (verdict == room_verdict::nothing_fits)
+  if (verdict == capacity_verdict::nothing_fits)
     why += ", and no moves of unpinned shards make room for all";
   else if (verdict)
     why += ", and the search for moves that make room has reached its bound";
@@ -51,7 +51,7 @@ placer::output placer::step(const shard_map& map, const membership& roster, cons
                             const level_state& levels, instant now) {
   now_ = now;
   if (map.shards_to_move() > 0)
-    search_due_ = now + room_settles_after;
+    search_due_ = now + capacity_settles_after;
   follow_nodes(map, roster, facts);
   auto deletion = delete_empty_group(map);
   if (!options_.places_groups || roster.members.empty())
@@ -62,7 +62,7 @@ placer::output placer::step(const shard_map& map, const membership& roster, cons
   if (map.configuration.joined.empty() || std::ranges::any_of(members_with_shards(map), is_unknown))
     return deletion; // The roster and the map arrive apart. A member that the roster lacks would count as removed.
   const bool plans = has_feature(levels.in_force, feature::shard_plans);
-  auto out = plans ? repair(map, without_draining(facts, map)) : mend_ring(map, roster);
+  auto out = plans ? rereplicate(map, without_draining(facts, map)) : mend_ring(map, roster);
   const auto otherwise = [&out](output next) {
     if (out.command.empty())
       out = {std::move(next.command), std::move(next.log), std::move(out.blocked)};
@@ -96,7 +96,7 @@ bool placer::has_been(peer_id node, bool is_connected, duration span) const {
 
 bool placer::stays_removed(peer_id node) const {
   const auto found = nodes_.find(node);
-  return found != nodes_.end() && found->second.is_removed && now_ - found->second.since >= removal_patience;
+  return found != nodes_.end() && found->second.is_removed && now_ - found->second.since >= removal_timeout;
 }
 
 duration placer::return_time() const {
@@ -108,7 +108,7 @@ bool placer::is_back(peer_id node) const {
 }
 
 // The wait does not begin anew, or a node that keeps restarting would prevent all re-replication.
-bool placer::delay_repair(peer_id node) {
+bool placer::delay_rereplication(peer_id node) {
   auto& since = nodes_.at(node).delayed_since;
   if (!since)
     since = now_;
@@ -122,7 +122,7 @@ placer::output placer::found(const shard_map& map, const membership& roster, con
     const auto since = unfounded_since_.value_or(now_);
     unfounded_since_ = since;
     const bool knows_all = std::ranges::all_of(facts.nodes, [](const auto& each) { return each.second.is_connected; });
-    if (!(plans && knows_all) && now_ - since < founding_patience)
+    if (!(plans && knows_all) && now_ - since < founding_timeout)
       return {};
     if (plans && facts.nodes.size() >= options_.replicas)
       return {encode(plan_rebalance(map, facts, options_.replicas).plan)};
@@ -132,7 +132,7 @@ placer::output placer::found(const shard_map& map, const membership& roster, con
 
 // A member leaves its groups at once if it was declared lost, or if its new disk is connected.
 // A silent one gets time, and more while other nodes are returning: it may follow them soon.
-placer::output placer::repair(const shard_map& map, const cluster_facts& facts) {
+placer::output placer::rereplicate(const shard_map& map, const cluster_facts& facts) {
   const auto members = members_with_shards(map);
   std::set<peer_id> silent;
   for (const auto& each : members)
@@ -150,7 +150,7 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
     if (is_overdue && !is_one_zone)
       out.blocked = {"the silent nodes " + ids_with_commas(silent) + " share no zone, so this may be a partition",
                      "start them, or run troupe member remove for each that is lost"};
-    else if (is_overdue && returning != members.end() && !map.notes.absent.contains(each.id) && delay_repair(each.id))
+    else if (is_overdue && returning != members.end() && !map.notes.absent.contains(each.id) && delay_rereplication(each.id))
       out.blocked = {"node " + text(returning->id) + " has just returned, and node " + text(each.id) + " may follow",
                      "start that node, or wait for up to 30 seconds"};
     else if (is_overdue)
@@ -164,8 +164,8 @@ placer::output placer::repair(const shard_map& map, const cluster_facts& facts) 
   auto [plan, unplaced] = plan_successors(map, facts, leaving);
   if (unplaced > 0) {
     plan = make_room(map, facts, leaving, std::move(plan));
-    if (const bool is_searched = searched_for_ == leaving; !is_searched || verdict_ != room_verdict::fits)
-      out.blocked = lack_of_room(unplaced, is_searched ? std::optional{verdict_} : std::nullopt);
+    if (const bool is_searched = searched_for_ == leaving; !is_searched || verdict_ != capacity_verdict::fits)
+      out.blocked = lack_of_capacity(unplaced, is_searched ? std::optional{verdict_} : std::nullopt);
   } else {
     searched_for_.clear();
   }
@@ -187,19 +187,19 @@ shard_plan placer::make_room(const shard_map& map, const cluster_facts& facts, c
                              shard_plan successors) {
   std::optional<shard_plan> searched;
   if (now_ >= search_due_) {
-    auto found = plan_room(map, facts, leaving);
+    auto found = plan_capacity(map, facts, leaving);
     searched = std::move(found.plan);
-    search_due_ = now_ + room_settles_after;
+    search_due_ = now_ + capacity_settles_after;
     searched_for_ = leaving;
     verdict_ = found.verdict;
   }
   auto plan = searched ? std::move(*searched) : plan_without_blocked_moves(map, facts);
   // A move that fails for another reason than room may fail forever, and no search runs while it is wanted.
   const auto is_retried = [&](shard_id shard) { return map.configuration.wanted[shard] != map.owners[shard]; };
-  if (verdict_ == room_verdict::fits && std::ranges::any_of(facts.cancelled, is_retried)
+  if (verdict_ == capacity_verdict::fits && std::ranges::any_of(facts.cancelled, is_retried)
       && !changes_placement(plan, map))
     searched_for_.clear();
-  if ((searched_for_ != leaving || verdict_ != room_verdict::fits) && changes_placement(successors, map))
+  if ((searched_for_ != leaving || verdict_ != capacity_verdict::fits) && changes_placement(successors, map))
     return successors;
   return plan;
 }

@@ -14,13 +14,13 @@ namespace troupe::sharding {
 class placer {
 public:
   /// The founding waits this long for the founders' zones, and for the level that can use them.
-  static constexpr duration founding_patience = std::chrono::seconds{10};
+  static constexpr duration founding_timeout = std::chrono::seconds{10};
   /// A node that has returned counts as back after this time, or after `repair_after` if that is shorter.
   static constexpr duration return_after = std::chrono::seconds{30};
   /// A replacement removes its node, and then invites it again. So a removed node keeps its place for this long.
-  static constexpr duration removal_patience = std::chrono::seconds{10};
+  static constexpr duration removal_timeout = std::chrono::seconds{10};
   /// A capacity search waits this long after a move or another search, so that nodes can report freed memory.
-  static constexpr duration room_settles_after = std::chrono::seconds{5};
+  static constexpr duration capacity_settles_after = std::chrono::seconds{5};
 
   struct output {
     std::string command; ///< For the controller; empty if there is none. It names the configuration that it is for.
@@ -52,13 +52,13 @@ private:
   [[nodiscard]] bool is_back(peer_id node) const;
   [[nodiscard]] bool stays_removed(peer_id node) const;
   /// Returns whether a silent node's re-replication may still wait. The first call for a silence begins that wait.
-  [[nodiscard]] bool delay_repair(peer_id node);
+  [[nodiscard]] bool delay_rereplication(peer_id node);
   [[nodiscard]] output found(const shard_map& map, const membership& roster, const cluster_facts& facts,
                              const level_state& levels);
   [[nodiscard]] output mend_ring(const shard_map& map, const membership& roster) const;
   /// Returns the controller's own rebalance, which makes a ring of `nodes`. No nodes: all members.
   [[nodiscard]] static output ring_of(const std::set<peer_id>& nodes, const shard_map& map, const membership& roster, std::uint32_t replicas);
-  [[nodiscard]] output repair(const shard_map& map, const cluster_facts& facts);
+  [[nodiscard]] output rereplicate(const shard_map& map, const cluster_facts& facts);
   /// Returns the plan to log instead of `successors`, which has found no room for some shards.
   [[nodiscard]] shard_plan make_room(const shard_map& map, const cluster_facts& facts,
                                      const std::set<group_member>& leaving, shard_plan successors);
@@ -71,7 +71,7 @@ private:
   std::optional<instant> unfounded_since_;
   instant search_due_{};
   std::set<group_member> searched_for_; ///< The leaving members of the last search for room, while room is short.
-  room_verdict verdict_ = room_verdict::unknown; ///< Of that search.
+  capacity_verdict verdict_ = capacity_verdict::unknown; ///< Of that search.
   instant now_{};
 };
 

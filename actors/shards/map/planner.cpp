@@ -58,12 +58,12 @@ member_list disks_in(const cluster_facts& facts) {
 // -- a rebalance's groups --------------------------------------------------------------------------------------------
 
 /// Chooses one group for each node to lead. All nodes get equally many replicas, as far as the zones allow.
-/// With `undoes_repair` it changes the newest groups first, since re-replication has made those.
+/// With `undoes_rereplication` it changes the newest groups first, since re-replication has made those.
 class group_chooser {
 public:
-  group_chooser(const plan_draft& present, const cluster_facts& facts, std::size_t replicas, bool undoes_repair)
+  group_chooser(const plan_draft& present, const cluster_facts& facts, std::size_t replicas, bool undoes_rereplication)
       : present_{present}, facts_{facts}, replicas_{replicas}, limit_{zone_limit(facts, replicas)},
-        undoes_repair_{undoes_repair} {}
+        undoes_rereplication_{undoes_rereplication} {}
 
   [[nodiscard]] std::vector<member_list> choose() {
     for (const auto& leader : disks_)
@@ -83,7 +83,7 @@ private:
     std::optional<std::size_t> led;
     for (std::size_t i = 0; i < all.size(); ++i)
       if (all[i].front().id == leader.id
-          && (!led || (!undoes_repair_ && present_.load_of_group(i) > present_.load_of_group(*led))))
+          && (!led || (!undoes_rereplication_ && present_.load_of_group(i) > present_.load_of_group(*led))))
         led = i;
     member_list kept{leader};
     if (led)
@@ -125,7 +125,7 @@ private:
       const auto& from = members[std::get<1>(swap)];
       const auto to = std::get<2>(swap).id;
       const auto& all = present_.groups(); // The oldest is first.
-      const std::ptrdiff_t age = undoes_repair_ ? all.end() - std::ranges::find(all, members) : 0;
+      const std::ptrdiff_t age = undoes_rereplication_ ? all.end() - std::ranges::find(all, members) : 0;
       return rank_if(facts_.nodes.at(to).room > 0 && may_join(facts_.zones, without_member(members, from), to, limit_),
                      std::ranges::count(all, members), counts.at(to) - counts.at(from.id), age);
     });
@@ -138,7 +138,7 @@ private:
   const cluster_facts& facts_;
   std::size_t replicas_;
   std::size_t limit_;
-  bool undoes_repair_;
+  bool undoes_rereplication_;
   member_list disks_ = disks_in(facts_);
   std::vector<member_list> groups_;
 };
@@ -377,7 +377,7 @@ bool cluster_facts::is_connected(const group_member& member) const {
   return has(member) && nodes.at(member.id).is_connected;
 }
 
-std::uint64_t room_for_move(std::uint64_t bytes) {
+std::uint64_t memory_for_move(std::uint64_t bytes) {
   return 2 * bytes - std::min(bytes, spare_memory);
 }
 
@@ -409,9 +409,9 @@ planned plan_rebalance(const shard_map& map, const cluster_facts& facts, std::ui
   call_off_blocked_moves(draft, map);
   const auto present = draft.groups().size();
   std::vector<std::size_t> targets;
-  const bool undoes_repair =
+  const bool undoes_rereplication =
       std::ranges::any_of(map.notes.absent, [&](peer_id id) { return facts.nodes.contains(id); });
-  for (const auto& members : group_chooser{draft, facts, replicas, undoes_repair}.choose())
+  for (const auto& members : group_chooser{draft, facts, replicas, undoes_rereplication}.choose())
     targets.push_back(draft.index_of(members));
   for (shard_id shard = 0; shard < map.owners.size(); ++shard)
     if (draft.group_of(shard) == plan_draft::nowhere)

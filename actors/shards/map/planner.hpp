@@ -30,7 +30,7 @@ struct cluster_facts {
 inline constexpr std::uint64_t spare_memory = std::uint64_t{32} << 20;
 
 /// Returns the room that a node needs while a shard of that size arrives.
-[[nodiscard]] std::uint64_t room_for_move(std::uint64_t bytes);
+[[nodiscard]] std::uint64_t memory_for_move(std::uint64_t bytes);
 
 /// A node without a zone is a zone of its own.
 [[nodiscard]] bool share_zone(const zone_names& zones, peer_id a, peer_id b);

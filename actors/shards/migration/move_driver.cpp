@@ -21,7 +21,7 @@ void move_driver::run(shard_id shard, const auto& event, const facts& known) {
   auto& running = movers_.at(shard);
   const auto pace = running.core.pace();
   const auto awaited = running.core.awaited_bytes();
-  running.core.set_room(known.room);
+  running.core.set_free_memory(known.room);
   running.core.set_reserved(known.picture.reserved_for(known.map, running.core.move()));
   auto [next, log, why_cancelled] = running.core.step(event, now_);
   out_.needs_report = out_.needs_report || pace != running.core.pace() || awaited < running.core.awaited_bytes()
@@ -71,7 +71,7 @@ void move_driver::match_movers(const facts& known) {
       run(shard, mover::called_off{"the shard is no longer wanted there"}, known);
     else if (move.from != no_group && known.picture.is_full(map, move.to, move.from))
       run(shard, mover::called_off{"the target has a member whose memory or disk is full", pause_for_room}, known);
-    else if (const auto why = is_new ? known.picture.why_no_room(map, shard, move) : ""; !why.empty())
+    else if (const auto why = is_new ? known.picture.why_no_memory(map, shard, move) : ""; !why.empty())
       run(shard, mover::called_off{why, pause_for_room}, known);
     run(shard, mover::tick{}, known);
   }

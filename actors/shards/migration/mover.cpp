@@ -14,7 +14,7 @@ namespace {
 
 constexpr auto between_build_polls = std::chrono::milliseconds{5};
 constexpr auto between_step_retries = std::chrono::milliseconds{50};
-constexpr duration patience_with_reservation = std::chrono::seconds{10};
+constexpr duration reservation_timeout = std::chrono::seconds{10};
 
 } // namespace
 
@@ -33,7 +33,7 @@ instant mover::gives_up_at() {
   constexpr duration longest_wait = std::chrono::minutes{1};
   const auto since = silent_since_.value_or(now_);
   silent_since_ = since;
-  return since + limits_.patience + (frozen_at_ ? duration::zero() : std::min(since - began_, longest_wait));
+  return since + limits_.timeout + (frozen_at_ ? duration::zero() : std::min(since - began_, longest_wait));
 }
 
 void mover::enter(stage next, const move_step& step) {
@@ -154,7 +154,7 @@ void mover::receive_part(const move_report& report) {
 void mover::await_reservation() {
   const auto since = unreserved_since_.value_or(now_);
   unreserved_since_ = since;
-  if (now_ - since < (frozen_at_ ? limits_.patience : patience_with_reservation))
+  if (now_ - since < (frozen_at_ ? limits_.timeout : reservation_timeout))
     enter_after(stage::reading, between_step_retries);
   else
     cancel("a member of the target cannot reserve memory for the shard; raise its --max-memory");

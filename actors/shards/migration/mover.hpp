@@ -17,7 +17,7 @@ struct move_limits {
   /// Above this backlog, the shard's writers are slowed even while the view is copied.
   std::uint64_t long_backlog_bytes = std::uint64_t{16} << 20;
   /// A move is cancelled if its target is silent for so long. Until the freeze, the time spent on the copy is added.
-  duration patience = std::chrono::seconds{2};
+  duration timeout = std::chrono::seconds{2};
   /// A move is also cancelled if its backlog exceeds the moved bytes by this much.
   std::uint64_t most_backlog_bytes = std::uint64_t{256} << 20;
 };
@@ -66,7 +66,7 @@ public:
   }
 
   /// Sets this node's free memory, which bounds the backlog. Nothing: the node has no limit.
-  void set_room(std::optional<std::uint64_t> room) { room_ = room; }
+  void set_free_memory(std::optional<std::uint64_t> room) { room_ = room; }
   /// Sets the shard size that the target's new nodes have reserved memory for. Nothing: they need no reservation.
   void set_reserved(std::optional<std::uint64_t> bytes) { reserved_ = bytes; }
 

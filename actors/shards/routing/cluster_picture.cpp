@@ -141,7 +141,7 @@ bool cluster_picture::inherits(const shard_map& map, const group_member& disk) c
       bytes += size.bytes;
       largest = std::max(largest, size.bytes);
     }
-  return bytes - largest + room_for_move(largest) <= *report->room + 2 * spare_memory;
+  return bytes - largest + memory_for_move(largest) <= *report->room + 2 * spare_memory;
 }
 
 // A member of the source shares its copy.
@@ -161,12 +161,12 @@ bool cluster_picture::is_full(const shard_map& map, group_id to, group_id from) 
 }
 
 // A node holds the view's bytes beside the copy, until that is built. A cache evicts only once the shard has arrived.
-std::string cluster_picture::why_no_room(const shard_map& map, shard_id shard, const shard_move& move) const {
+std::string cluster_picture::why_no_memory(const shard_map& map, shard_id shard, const shard_move& move) const {
   const auto need_of = [&](const group_member& node, shard_id which, const shard_move& by) -> std::uint64_t {
     const bool receives = map.groups.contains(by.to) && std::ranges::count(map.groups.at(by.to).members, node) > 0;
     const auto bytes =
         receives && sizes_.contains(which) && needs_room(map, node, by.from) ? sizes_.at(which).bytes : 0;
-    return room_for_move(bytes);
+    return memory_for_move(bytes);
   };
   for (const auto& node : map.groups.at(move.to).members) {
     const auto* report = report_of(node.id);

@@ -41,7 +41,7 @@ public:
   /// Returns whether a member of `to` has a full disk, or has full memory and needs room for a shard of `from`.
   [[nodiscard]] bool is_full(const shard_map& map, group_id to, group_id from = no_group) const;
   /// Returns which node lacks the memory to receive the shard, beside the earlier open moves; empty if none does.
-  [[nodiscard]] std::string why_no_room(const shard_map& map, shard_id shard, const shard_move& move) const;
+  [[nodiscard]] std::string why_no_memory(const shard_map& map, shard_id shard, const shard_move& move) const;
   /// Returns the least that a connected node has reserved for the move, of those that get a copy and have a limit.
   /// Returns nothing if there is no such node.
   [[nodiscard]] std::optional<std::uint64_t> reserved_for(const shard_map& map, const shard_move& move) const;

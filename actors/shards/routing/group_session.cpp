@@ -13,7 +13,7 @@ constexpr std::size_t most_batch_operations = 4096;
 
 } // namespace
 
-void lane::add(routed_operation next) {
+void group_session::add(routed_operation next) {
   bytes_ += next.cost_bytes();
   unsent_bytes_ += next.cost_bytes();
   next.deadline -= postponed_;
@@ -21,7 +21,7 @@ void lane::add(routed_operation next) {
 }
 
 // A small batch waits for the one before it. Queries always do, so that none sees an older state than an earlier one.
-bool lane::may_send() const {
+bool group_session::may_send() const {
   if (unsent_bytes_ == 0 || first_unsent_ == first_)
     return unsent_bytes_ != 0;
   const auto is_under_way = [](const auto& each) { return !each.second.is_withdrawn; };
@@ -29,7 +29,7 @@ bool lane::may_send() const {
       && std::ranges::count_if(batches_, is_under_way) < most_batches_under_way;
 }
 
-std::optional<entry_block> lane::next_batch(std::uint64_t number, instant now) {
+std::optional<entry_block> group_session::next_batch(std::uint64_t number, instant now) {
   if (retry_.is_paused(now) || !may_send())
     return std::nullopt;
   if (first_unsent_ == first_)
@@ -64,7 +64,7 @@ std::optional<entry_block> lane::next_batch(std::uint64_t number, instant now) {
   return block.take();
 }
 
-routed_operation lane::pop() {
+routed_operation group_session::pop() {
   auto done = std::move(open_.front());
   open_.pop_front();
   done.deadline += postponed_;
@@ -77,7 +77,7 @@ routed_operation lane::pop() {
 }
 
 // Another copy of these queries may have read an older state, so its answers must not follow.
-void lane::keep_only(std::uint64_t number) {
+void group_session::keep_only(std::uint64_t number) {
   std::erase_if(batches_, [number](const auto& each) { return each.first != number; });
   auto& batch = batches_.at(number);
   batch.is_withdrawn = false;
@@ -88,7 +88,7 @@ void lane::keep_only(std::uint64_t number) {
 }
 
 // The first copy that answers counts.
-void lane::receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, listener& to, instant now) {
+void group_session::receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, listener& to, instant now) {
   lacks_leader_ = false;
   const auto& sent = batches_.at(number);
   auto at = sent.first + offset;
@@ -105,8 +105,8 @@ void lane::receive(std::uint64_t number, std::uint32_t offset, const answer_list
     if (at < first_)
       continue;
     const auto answer = answers.at(i);
-    const auto what = answer.empty() ? verdict::out_of_turn : static_cast<verdict>(answer.front());
-    if (at > first_ || what == verdict::out_of_turn) {
+    const auto what = answer.empty() ? verdict::out_of_sequence : static_cast<verdict>(answer.front());
+    if (at > first_ || what == verdict::out_of_sequence) {
       if (batch.is_withdrawn)
         break;
       go_back();
@@ -123,7 +123,7 @@ void lane::receive(std::uint64_t number, std::uint32_t offset, const answer_list
   forget_ended_batches();
 }
 
-void lane::receive(std::uint64_t number, std::uint32_t offset, refusal why, listener& to, instant now) {
+void group_session::receive(std::uint64_t number, std::uint32_t offset, refusal why, listener& to, instant now) {
   const auto batch = batches_.extract(number).mapped();
   for (auto at = std::max(batch.first + offset, first_); at < batch.end; ++at)
     open_[at - first_].copies.note_refused(why);
@@ -137,7 +137,7 @@ void lane::receive(std::uint64_t number, std::uint32_t offset, refusal why, list
   forget_ended_batches();
 }
 
-void lane::go_back() {
+void group_session::go_back() {
   for (auto& [number, batch] : batches_)
     batch.is_withdrawn = true;
   first_unsent_ = first_;
@@ -145,27 +145,27 @@ void lane::go_back() {
   retry_.resume();
 }
 
-void lane::note_overtaken(std::uint64_t number) {
+void group_session::note_overtaken(std::uint64_t number) {
   if (std::ranges::any_of(batches_,
                           [number](const auto& each) { return each.first < number && !each.second.is_withdrawn; }))
     go_back();
 }
 
-void lane::give_up_front(refusal if_not_run, listener& to) {
+void group_session::give_up_front(refusal if_not_run, listener& to) {
   const auto why = what_ == operation::command ? open_.front().copies.outcome(if_not_run) : if_not_run;
   to.refused(pop(), why);
 }
 
-void lane::forget_ended_batches() {
+void group_session::forget_ended_batches() {
   std::erase_if(batches_, [this](const auto& each) { return each.second.end <= first_; });
 }
 
-void lane::postpone(duration by) {
+void group_session::postpone(duration by) {
   postponed_ += by;
   retry_.postpone(by);
 }
 
-void lane::tick(listener& to, bool may_lose, instant now) {
+void group_session::tick(listener& to, bool may_lose, instant now) {
   while (!open_.empty() && open_.front().deadline + postponed_ <= now)
     give_up_front(refusal::no_leader, to);
   forget_ended_batches();
@@ -175,7 +175,7 @@ void lane::tick(listener& to, bool may_lose, instant now) {
   }
 }
 
-instant lane::deadline(bool may_lose, instant now) const {
+instant group_session::deadline(bool may_lose, instant now) const {
   if (open_.empty())
     return instant::max();
   auto due = open_.front().deadline + postponed_;

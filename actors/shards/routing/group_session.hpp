@@ -10,17 +10,17 @@
 
 namespace troupe::sharding {
 
-struct lane_limits {
+struct group_session_limits {
   std::size_t batch_bytes = 0; ///< A batch is closed at this size.
   std::size_t batch_answer_bytes = 0;
-  duration patience{}; ///< Commands without an answer are resent after this time. It doubles each time.
+  duration timeout{}; ///< Commands without an answer are resent after this time. It doubles each time.
 };
 
 /// Numbers operations, and sends them to one leader after the other until they end. They end in their order.
 /// After any loss it goes back to the oldest one. The group's `reply_table` skips the commands that have run.
 /// While it finds no leader, it tries one small batch at a time. Each try copies its operations.
 /// A repeated query would run again, so silence alone does not count as its loss: see `leader_probe`.
-class lane {
+class group_session {
 public:
   using shared_parts = std::span<const answer_list::shared_part>;
 
@@ -34,8 +34,8 @@ public:
   };
 
   /// `sender` has this node and its start.
-  lane(operation what, const command_number& sender, const lane_limits& limits)
-      : what_{what}, sender_{sender}, limits_{limits}, retry_{limits.patience, 4 * limits.patience} {}
+  group_session(operation what, const command_number& sender, const group_session_limits& limits)
+      : what_{what}, sender_{sender}, limits_{limits}, retry_{limits.timeout, 4 * limits.timeout} {}
 
   void add(routed_operation next);
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
@@ -79,7 +79,7 @@ private:
 
   operation what_;
   command_number sender_;
-  lane_limits limits_;
+  group_session_limits limits_;
   std::deque<routed_operation> open_; ///< Their deadlines are earlier by `postponed_`.
   duration postponed_{};
   std::uint64_t first_ = 1;        ///< The number of the first open operation.

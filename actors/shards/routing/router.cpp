@@ -23,14 +23,14 @@ router::router(const router_options& options)
 
 router::channel& router::channel_of(group_id group) {
   // Each node's share of the group's kept replies should hold its batches under way.
-  auto of_commands = options_.lanes;
+  auto of_commands = options_.sessions;
   of_commands.batch_answer_bytes = std::min(of_commands.batch_answer_bytes, answer_list::full_bytes);
   auto found = channels_.find(group);
   if (found == channels_.end())
     found = channels_
                 .emplace(group,
                          channel{{operation::command, options_.sender, of_commands},
-                                 {operation::query, options_.sender, options_.lanes}})
+                                 {operation::query, options_.sender, options_.sessions}})
                 .first;
   return found->second;
 }
@@ -108,7 +108,7 @@ void router::flush(instant now) {
       continue;
     if (to.unreceipted_bytes > most_unreceipted_bytes && to.commands.empty())
       to.commands.add(
-          {origin::own, operation::command, {operation_kind::receipt}, {}, {}, 0, {}, now + options_.lanes.patience});
+          {origin::own, operation::command, {operation_kind::receipt}, {}, {}, 0, {}, now + options_.sessions.timeout});
     for (const auto what : {operation::command, operation::query})
       while (auto block = to.of(what).next_batch(last_number_ + 1, now)) {
         out_.sends.push_back({group, to.leader, ++last_number_, what, std::move(*block)});
@@ -150,7 +150,7 @@ void router::forget(group_id group) {
 
 // -- on the way back -------------------------------------------------------------------------------------------------
 
-bool router::receive_at_lane(std::uint64_t number, const auto& receive) {
+bool router::receive_at_session(std::uint64_t number, const auto& receive) {
   for (auto& [group, to] : channels_)
     for (auto* each : {&to.commands, &to.queries})
       if (each->awaits(number)) {
@@ -174,8 +174,8 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, const answer_li
     receive_stale(number, answers);
     return true;
   }
-  return receive_at_lane(number,
-                         [&](channel& to, lane& each) {
+  return receive_at_session(number,
+                         [&](channel& to, group_session& each) {
                            if (&each == &to.commands)
                              to.unreceipted_bytes += answers.bytes.size();
                            if (answers.count() > 1)
@@ -191,11 +191,11 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, refusal why, in
       submit(std::move(each));
     return true;
   }
-  return receive_at_lane(number, [&](channel&, lane& each) { each.receive(number, offset, why, *this, now); })
+  return receive_at_session(number, [&](channel&, group_session& each) { each.receive(number, offset, why, *this, now); })
       || end_probe(number, false);
 }
 
-void router::answered(routed_operation&& done, verdict what, std::string_view answer, lane::shared_parts shared) {
+void router::answered(routed_operation&& done, verdict what, std::string_view answer, group_session::shared_parts shared) {
   if (!is_routed(done.header))
     return end(done, std::nullopt, answer);
   const auto shard = done.header.shard;
@@ -220,7 +220,7 @@ void router::refused(routed_operation&& done, refusal why) {
   auto& by = routes_[shard];
   --by.under_way;
   if (TROUPE_MUTANT(retries_at_next_group) && why == refusal::uncertain && by.epoch > by.sent_epoch) {
-    done.deadline += 4 * options_.lanes.patience;
+    done.deadline += 4 * options_.sessions.timeout;
     hold(by.refused, std::move(done));
   } else {
     end(done, why);
@@ -229,7 +229,7 @@ void router::refused(routed_operation&& done, refusal why) {
 }
 
 void router::end(routed_operation& done, std::optional<refusal> why, std::string_view answer,
-                 lane::shared_parts shared) {
+                 group_session::shared_parts shared) {
   auto& to = out_.outcomes.at(static_cast<std::size_t>(done.from));
   to.items.push_back({done.tag, why, done.header.shard, done.answer_bytes, std::move(done.content)});
   for (const auto& each : shared)
@@ -240,7 +240,7 @@ void router::end(routed_operation& done, std::optional<refusal> why, std::string
 // -- probes ----------------------------------------------------------------------------------------------------------
 
 duration router::probe_interval() const {
-  return std::min<duration>(options_.lanes.patience, std::chrono::milliseconds{500});
+  return std::min<duration>(options_.sessions.timeout, std::chrono::milliseconds{500});
 }
 
 instant router::probe_due(const channel& to) const {

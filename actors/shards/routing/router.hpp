@@ -17,7 +17,7 @@ struct router_options {
   std::uint32_t shards = 0;
   command_number sender;          ///< This node and its start.
   std::uint64_t first_number = 0; ///< Of batches. Drawn at each start, so that no reply to an earlier one fits.
-  lane_limits lanes;
+  group_session_limits sessions;
   std::size_t operation_bytes = 0; ///< A larger operation is refused.
   std::size_t waiting_bytes = 0;   ///< For each group session, and as the `wait_budget` of held operations.
 };
@@ -36,7 +36,7 @@ struct router_output {
 ///
 /// For example, commands A and B are under way to group 1 when their shard moves to group 2. Command C is held.
 /// Group 1 answers A, and refuses B for its epoch. Only then do B and C go to group 2, in that order.
-class router final : private lane::listener {
+class router final : private group_session::listener {
 public:
   explicit router(const router_options& options);
 
@@ -76,13 +76,13 @@ public:
 
 private:
   struct channel {
-    lane commands;
-    lane queries;
+    group_session commands;
+    group_session queries;
     peer_id leader = {};
     std::size_t unreceipted_bytes = 0; ///< Of replies that the group keeps until the next command.
     leader_probe probe = {};
 
-    [[nodiscard]] lane& of(operation what) { return what == operation::command ? commands : queries; }
+    [[nodiscard]] group_session& of(operation what) { return what == operation::command ? commands : queries; }
   };
 
   struct route {
@@ -97,18 +97,18 @@ private:
 
   [[nodiscard]] channel& channel_of(group_id group);
   [[nodiscard]] bool may_lose(const channel& to) const { return to.leader != options_.sender.node; }
-  bool receive_at_lane(std::uint64_t number, const auto& receive);
+  bool receive_at_session(std::uint64_t number, const auto& receive);
   [[nodiscard]] duration probe_interval() const;
   [[nodiscard]] instant probe_due(const channel& to) const;
   void send_probe(group_id group, channel& to, instant now);
   void receive_stale(std::uint64_t number, const answer_list& answers);
   bool end_probe(std::uint64_t number, bool is_answered);
-  void answered(routed_operation&& done, verdict what, std::string_view answer, lane::shared_parts shared) override;
+  void answered(routed_operation&& done, verdict what, std::string_view answer, group_session::shared_parts shared) override;
   void refused(routed_operation&& done, refusal why) override;
   void hold(std::vector<routed_operation>& line, routed_operation next);
   void send(route& by, routed_operation next);
   void end(routed_operation& done, std::optional<refusal> why, std::string_view answer = {},
-           lane::shared_parts shared = {});
+           group_session::shared_parts shared = {});
   void resume(shard_id shard);
 
   router_options options_;

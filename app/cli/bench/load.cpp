@@ -178,9 +178,9 @@ std::string load::take_replies(client& who, std::string_view bytes, instant now)
 
 void load::ask(client& who, instant since) {
   if (running_->what.writes_all_keys)
-    asks_.say_first_set(who.out, running_->asked);
+    asks_.append_first_set(who.out, running_->asked);
   else
-    asks_.say_next(who.out);
+    asks_.append_next_request(who.out);
   who.waiting.add(since);
   ++waiting_;
   ++running_->asked;

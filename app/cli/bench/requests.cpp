@@ -27,9 +27,9 @@ std::string key_argument() {
 }
 
 /// Puts in `words` with the number of a key, which ends so many bytes before them.
-void say_with_key(std::string& to, const std::string& words, std::size_t behind_key, std::uint64_t key) {
+void append_with_key(std::string& to, const std::string& words, std::size_t after_key, std::uint64_t key) {
   to += words;
-  for (auto at = to.size() - behind_key; key > 0; key /= 10)
+  for (auto at = to.size() - after_key; key > 0; key /= 10)
     to[--at] = static_cast<char>('0' + key % 10);
 }
 
@@ -45,18 +45,18 @@ requests::requests(const bench_settings& settings)
   values_ = text_of(value_bytes_ + different_values, letters);
 }
 
-void requests::say_set(outgoing& to, std::uint64_t key, std::uint64_t value) {
-  say_with_key(to.text(), set_, size_words_ + line_end.size(), key);
+void requests::append_set_request(outgoing& to, std::uint64_t key, std::uint64_t value) {
+  append_with_key(to.text(), set_, size_words_ + line_end.size(), key);
   to.add_value(std::string_view{values_}.substr(value, value_bytes_));
 }
 
-void requests::say_next(outgoing& to) {
+void requests::append_next_request(outgoing& to) {
   const auto key = dice_.below(keys_);
   const bool reads = workload_ == bench_workload::get || (workload_ == bench_workload::mixed && dice_.chance(50));
   if (reads)
-    say_with_key(to.text(), get_, line_end.size(), key);
+    append_with_key(to.text(), get_, line_end.size(), key);
   else
-    say_set(to, key, dice_.below(different_values));
+    append_set_request(to, key, dice_.below(different_values));
 }
 
 } // namespace troupe::bench

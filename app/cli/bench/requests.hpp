@@ -21,15 +21,15 @@ public:
   explicit requests(const bench_settings& settings);
 
   /// Puts the next request of the workload into `to`.
-  void say_next(outgoing& to);
+  void append_next_request(outgoing& to);
   /// Puts in a SET of the key with this number, counted from 0. What comes next in the workload is the same with or
   /// without it.
-  void say_first_set(outgoing& to, std::uint64_t key) { say_set(to, key, key % different_values); }
+  void append_first_set(outgoing& to, std::uint64_t key) { append_set_request(to, key, key % different_values); }
 
 private:
   static constexpr std::uint64_t different_values = 4096;
 
-  void say_set(outgoing& to, std::uint64_t key, std::uint64_t value);
+  void append_set_request(outgoing& to, std::uint64_t key, std::uint64_t value);
 
   bench_workload workload_;
   std::uint64_t keys_;

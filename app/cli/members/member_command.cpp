@@ -62,7 +62,7 @@ void print_members(const resp_reply& listed, peer_id leader, output_format forma
     std::cout << all.dump() << '\n';
 }
 
-exit_code tell_failure(const member_settings& settings, const endpoint& asked, const resp_reply& answer) {
+exit_code report_failure(const member_settings& settings, const endpoint& asked, const resp_reply& answer) {
   const auto at = to_string(asked) + ": ";
   const auto text = server_error(answer.text);
   if (answer.is_lost())
@@ -186,7 +186,7 @@ exit_code run_member(const member_settings& settings) {
       return code;
   const auto answer = client.call(command_of(settings));
   if (answer.is_lost() || answer.what == resp_reply::kind::error)
-    return tell_failure(settings, client.address(), answer);
+    return report_failure(settings, client.address(), answer);
   if (settings.action == "list") {
     print_members(answer, known != nullptr ? known->leader : nobody, settings.output);
   } else if (settings.action == "move") {

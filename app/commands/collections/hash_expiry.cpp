@@ -131,7 +131,7 @@ std::vector<field_outcome> set_field_deadlines(call& c, command_words fields, st
 }
 
 /// A deadline holds its field's name twice, so it takes more than its arguments.
-void require_room_for_deadlines(const call& c, command_words fields) {
+void require_budget_for_deadlines(const call& c, command_words fields) {
   const auto* hash = c.find<hash_value>(c[1]);
   std::uint64_t bytes = 0;
   for (const auto name : fields)
@@ -177,7 +177,7 @@ void expire_fields(call& c) {
   if (has_several)
     call::refuse("ERR Multiple condition flags specified");
   if (!c.has_passed(deadline))
-    require_room_for_deadlines(c, fields);
+    require_budget_for_deadlines(c, fields);
   reply_outcomes(c, set_field_deadlines(c, fields, deadline, condition));
 }
 
@@ -218,7 +218,7 @@ void hgetex(call& c) {
   const bool is_past = given.deadline != 0 && c.has_passed(given.deadline);
   reply_field_values(c, hash, given.fields(), is_past);
   if (given.deadline != 0 && !is_past)
-    require_room_for_deadlines(c, given.fields());
+    require_budget_for_deadlines(c, given.fields());
   if (given.expiry)
     set_field_deadlines(c, given.fields(), given.deadline);
 }

@@ -116,7 +116,7 @@ void hgetall(call& c) {
 }
 
 template <std::string_view kv::field_map::entry::*part>
-void tell_all(call& c) {
+void reply_all(call& c) {
   const auto* hash = c.find<hash_value>(c[1]);
   c.reply.array(live_field_count(c, hash));
   walk_live_fields(c, hash,
@@ -147,7 +147,7 @@ void hscan(call& c) {
   const auto cursor = scan_cursor_of(c, 2);
   const auto* hash = c.find<hash_value>(c[1]);
   if (hash == nullptr)
-    return say_scanned(c, 0, 0, {});
+    return reply_scanned(c, 0, 0, {});
   const auto options = scan_options_of(c, 2);
   std::string found;
   std::uint64_t count = 0;
@@ -161,7 +161,7 @@ void hscan(call& c) {
       reply::append_bulk(found, each.value);
   };
   const auto next = hash->fields.scan(cursor, options.count, see, options.form);
-  say_scanned(c, next, count, found);
+  reply_scanned(c, next, count, found);
 }
 
 void hrandfield(call& c) {
@@ -174,7 +174,7 @@ void hrandfield(call& c) {
   const auto field_at = [&](std::uint64_t place) { return hash->fields.at(places.empty() ? place : places[place]); };
   if (c.size() == 2)
     return hash != nullptr ? c.reply.bulk(field_at(c.draw(count)).field) : c.reply.null();
-  say_drawn(c, options, count, [&](std::uint64_t place) {
+  reply_drawn(c, options, count, [&](std::uint64_t place) {
     const auto each = field_at(place);
     c.reply.bulk(each.field);
     if (options.with_values)
@@ -197,7 +197,7 @@ constexpr command hashes_table[] = {
     {.name = "hincrbyfloat", .arity = 4, .flags = write | denyoom | fast, .keys = {key_at(1, modifies)},
      .run = hincrbyfloat, .summary = "Add to a decimal number in a hash"},
     {.name = "hkeys", .arity = 2, .flags = readonly, .keys = {key_at(1, reads)},
-     .run = tell_all<&kv::field_map::entry::field>, .summary = "Get all fields of a hash", .tips = unordered},
+     .run = reply_all<&kv::field_map::entry::field>, .summary = "Get all fields of a hash", .tips = unordered},
     {.name = "hlen", .arity = 2, .flags = readonly | fast, .keys = {key_at(1, inspects)}, .run = hlen,
      .summary = "Get the number of fields of a hash"},
     {.name = "hmget", .arity = -3, .flags = readonly | fast, .keys = {key_at(1, reads)}, .run = hmget,
@@ -215,7 +215,7 @@ constexpr command hashes_table[] = {
     {.name = "hstrlen", .arity = 3, .flags = readonly | fast, .keys = {key_at(1, inspects)}, .run = hstrlen,
      .summary = "Get the length of a field's value"},
     {.name = "hvals", .arity = 2, .flags = readonly, .keys = {key_at(1, reads)},
-     .run = tell_all<&kv::field_map::entry::value>, .summary = "Get all values of a hash", .tips = unordered},
+     .run = reply_all<&kv::field_map::entry::value>, .summary = "Get all values of a hash", .tips = unordered},
 };
 // clang-format on
 

@@ -111,7 +111,7 @@ bool pop_from(call& c, const list_pop& wanted, std::string_view key) {
   return true;
 }
 
-void say_none(call& c, const list_pop& wanted) {
+void reply_none(call& c, const list_pop& wanted) {
   if (wanted.to)
     c.reply.null();
   else

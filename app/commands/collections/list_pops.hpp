@@ -41,7 +41,7 @@ struct list_pop {
 
 /// Replies that there was nothing, for a command that does not wait, or must not since it is part of a transaction.
 /// When a timeout is over the reply is a null array for all of them.
-void say_none(call& c, const list_pop& wanted);
+void reply_none(call& c, const list_pop& wanted);
 
 /// Replies with up to `most` elements from an end of a list that has that many, one after the other without a header,
 /// and removes them.

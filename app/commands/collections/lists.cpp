@@ -77,7 +77,7 @@ void pop_first_of(call& c) {
   if (pop_first(c, wanted))
     return;
   if (!wanted.timeout || !c.wait(*wanted.timeout))
-    say_none(c, wanted);
+    reply_none(c, wanted);
 }
 
 void llen(call& c) {

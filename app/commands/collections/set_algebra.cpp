@@ -105,13 +105,13 @@ void store_set(call& c, set_value made) {
 
 } // namespace
 
-void say_members(call& c, const set_value& set) {
+void reply_members(call& c, const set_value& set) {
   c.reply.set(set.size());
   set.walk([&](std::string_view member) { return c.reply.bulk(member), true; });
 }
 
 void sunion(call& c) {
-  say_members(c, union_of(c, c.arguments.subspan(1)));
+  reply_members(c, union_of(c, c.arguments.subspan(1)));
 }
 
 void sunionstore(call& c) {
@@ -119,7 +119,7 @@ void sunionstore(call& c) {
 }
 
 void sdiff(call& c) {
-  say_members(c, difference_of(c, c.arguments.subspan(1)));
+  reply_members(c, difference_of(c, c.arguments.subspan(1)));
 }
 
 void sdiffstore(call& c) {

@@ -16,6 +16,6 @@ void sunion(call& c);
 void sunionstore(call& c);
 
 /// Replies with all members.
-void say_members(call& c, const kv::set_value& set);
+void reply_members(call& c, const kv::set_value& set);
 
 } // namespace troupe::commands

@@ -99,7 +99,7 @@ void smismember(call& c) {
 
 void smembers(call& c) {
   const auto* set = c.find<set_value>(c[1]);
-  say_members(c, set != nullptr ? *set : set_value{});
+  reply_members(c, set != nullptr ? *set : set_value{});
 }
 
 void srandmember(call& c) {
@@ -109,7 +109,7 @@ void srandmember(call& c) {
   const auto* set = c.find<set_value>(c[1]);
   if (c.size() == 2)
     return set != nullptr ? c.reply.bulk(set->at(c.draw(set->size()))) : c.reply.null();
-  say_drawn(c, options, set != nullptr ? set->size() : 0, [&](std::uint64_t place) { c.reply.bulk(set->at(place)); });
+  reply_drawn(c, options, set != nullptr ? set->size() : 0, [&](std::uint64_t place) { c.reply.bulk(set->at(place)); });
 }
 
 void spop(call& c) {
@@ -124,7 +124,7 @@ void spop(call& c) {
   if (found == nullptr || wanted == 0)
     return c.reply.set(0);
   if (static_cast<std::uint64_t>(wanted) >= found->size() && c.size() > 2) {
-    say_members(c, *found);
+    reply_members(c, *found);
     c.notify(event_class::set, "spop");
     c.erase(c[1]);
     return;
@@ -154,7 +154,7 @@ void sscan(call& c) {
   const auto cursor = scan_cursor_of(c, 2);
   const auto* set = c.find<set_value>(c[1]);
   if (set == nullptr)
-    return say_scanned(c, 0, 0, {});
+    return reply_scanned(c, 0, 0, {});
   const auto options = scan_options_of(c, 2);
   std::string found;
   std::uint64_t count = 0;
@@ -166,7 +166,7 @@ void sscan(call& c) {
     reply::append_bulk(found, member);
   };
   const auto next = set->scan(cursor, options.count, see, options.form);
-  say_scanned(c, next, count, found);
+  reply_scanned(c, next, count, found);
 }
 
 // clang-format off

@@ -235,7 +235,7 @@ std::vector<entry> sorted(std::vector<entry> made) {
 void tell(call& c, std::vector<entry> made, bool with_scores) {
   begin_members(c, made.size(), with_scores);
   for (const auto& each : sorted(std::move(made)))
-    say_member(c, each, with_scores);
+    reply_member(c, each, with_scores);
 }
 
 /// Stores what was made under the key of argument 1, and replies with its size.

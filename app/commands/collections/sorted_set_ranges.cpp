@@ -23,7 +23,7 @@ struct limit {
   double score = 0;
   std::string_view member{};
   bool is_exclusive = false;
-  enum { at_member, before_all, behind_all } where = at_member; ///< By members: `-` and `+` stand for no member.
+  enum { at_member, before_all, after_all } where = at_member; ///< By members: `-` and `+` stand for no member.
 };
 
 /// Places from `first` on, and before `last`.
@@ -48,7 +48,7 @@ limit score_limit_of(std::string_view text) {
 limit member_limit_of(std::string_view text) {
   limit made;
   if (text == "-" || text == "+")
-    made.where = text == "-" ? limit::before_all : limit::behind_all;
+    made.where = text == "-" ? limit::before_all : limit::after_all;
   else if (text.starts_with('(') || text.starts_with('['))
     made.member = text.substr(1);
   else
@@ -166,7 +166,7 @@ void walk_range(const sorted_set_value& value, places found, bool is_reversed, F
 }
 
 /// Replies with the range that the arguments behind the key at `i` say, or stores it under the key of argument 1.
-void tell_range(call& c, std::size_t i, range_options options, bool says_order, bool is_stored = false) {
+void reply_with_range(call& c, std::size_t i, range_options options, bool says_order, bool is_stored = false) {
   read_options(c, i + 3, says_order, is_stored, options);
   const auto by = options.by.value_or(order::rank);
   const range wanted{c, i + 1, by, options.is_reversed};
@@ -193,7 +193,7 @@ void tell_range(call& c, std::size_t i, range_options options, bool says_order, 
   begin_members(c, found.size(), options.with_scores);
   if (value != nullptr)
     walk_range(*value, found, options.is_reversed,
-               [&](const sorted_set_value::entry& each) { say_member(c, each, options.with_scores); });
+               [&](const sorted_set_value::entry& each) { reply_member(c, each, options.with_scores); });
 }
 
 void count_range(call& c, order by) {
@@ -215,25 +215,25 @@ void remove_range(call& c, order by) {
 } // namespace
 
 void zrange(call& c) {
-  tell_range(c, 1, {}, true);
+  reply_with_range(c, 1, {}, true);
 }
 void zrangestore(call& c) {
-  tell_range(c, 2, {}, true, true);
+  reply_with_range(c, 2, {}, true, true);
 }
 void zrevrange(call& c) {
-  tell_range(c, 1, {.is_reversed = true}, false);
+  reply_with_range(c, 1, {.is_reversed = true}, false);
 }
 void zrangebyscore(call& c) {
-  tell_range(c, 1, {.by = order::score}, false);
+  reply_with_range(c, 1, {.by = order::score}, false);
 }
 void zrevrangebyscore(call& c) {
-  tell_range(c, 1, {.by = order::score, .is_reversed = true}, false);
+  reply_with_range(c, 1, {.by = order::score, .is_reversed = true}, false);
 }
 void zrangebylex(call& c) {
-  tell_range(c, 1, {.by = order::member}, false);
+  reply_with_range(c, 1, {.by = order::member}, false);
 }
 void zrevrangebylex(call& c) {
-  tell_range(c, 1, {.by = order::member, .is_reversed = true}, false);
+  reply_with_range(c, 1, {.by = order::member, .is_reversed = true}, false);
 }
 
 void zcount(call& c) {

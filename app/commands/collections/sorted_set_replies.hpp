@@ -9,13 +9,13 @@
 
 namespace troupe::commands {
 
-/// Says how many members follow, each written by `say_member`. With scores RESP3 has pairs, RESP2 twice as many
+/// Says how many members follow, each written by `reply_member`. With scores RESP3 has pairs, RESP2 twice as many
 /// replies.
 inline void begin_members(call& c, std::uint64_t count, bool with_scores) {
   c.reply.array(with_scores && !c.reply.resp3() ? 2 * count : count);
 }
 
-inline void say_member(call& c, const kv::sorted_set_value::entry& each, bool with_scores) {
+inline void reply_member(call& c, const kv::sorted_set_value::entry& each, bool with_scores) {
   if (with_scores && c.reply.resp3())
     c.reply.array(2);
   c.reply.bulk(each.member);

@@ -164,7 +164,7 @@ bool ranks_with_score(command_words arguments) {
   return arguments.size() > 3;
 }
 
-void tell_rank(call& c, bool is_reversed) {
+void reply_rank(call& c, bool is_reversed) {
   if (c.size() > 4)
     call::refuse(wrong_arity(is_reversed ? "zrevrank" : "zrank"));
   given_option with_score;
@@ -181,10 +181,10 @@ void tell_rank(call& c, bool is_reversed) {
 }
 
 void zrank(call& c) {
-  tell_rank(c, false);
+  reply_rank(c, false);
 }
 void zrevrank(call& c) {
-  tell_rank(c, true);
+  reply_rank(c, true);
 }
 
 void zrandmember(call& c) {
@@ -193,7 +193,7 @@ void zrandmember(call& c) {
   if (c.size() == 2)
     return value != nullptr ? c.reply.bulk(value->at(c.draw(value->size())).member) : c.reply.null();
   // From the last place down, as Redis replies with all.
-  say_drawn(c, options, value != nullptr ? value->size() : 0, [&](std::uint64_t place) {
+  reply_drawn(c, options, value != nullptr ? value->size() : 0, [&](std::uint64_t place) {
     const auto each = value->at(value->size() - 1 - place);
     c.reply.bulk(each.member);
     if (options.with_values)
@@ -205,7 +205,7 @@ void zscan(call& c) {
   const auto cursor = scan_cursor_of(c, 2);
   const auto* value = c.find<sorted_set_value>(c[1]);
   if (value == nullptr)
-    return say_scanned(c, 0, 0, {});
+    return reply_scanned(c, 0, 0, {});
   const auto options = scan_options_of(c, 2);
   std::string found;
   std::uint64_t count = 0;
@@ -219,7 +219,7 @@ void zscan(call& c) {
     reply::append_bulk(found, as_text(each.score));
   };
   const auto next = value->scan(cursor, options.count, see, options.form);
-  say_scanned(c, next, count, found);
+  reply_scanned(c, next, count, found);
 }
 
 // clang-format off

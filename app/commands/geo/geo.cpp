@@ -72,7 +72,7 @@ void geodist(call& c) {
   const auto from = position_of(set, c[2]);
   const auto to = position_of(set, c[3]);
   if (from && to)
-    say_distance(c, geo::distance_between(*from, *to) / unit);
+    reply_distance(c, geo::distance_between(*from, *to) / unit);
   else
     c.reply.null();
 }
@@ -92,7 +92,7 @@ void geopos(call& c) {
   c.reply.array(c.size() - 2);
   for (const auto member : c.arguments.subspan(2))
     if (const auto at = position_of(set, member))
-      say_position(c, *at);
+      reply_position(c, *at);
     else
       c.reply.null_array();
 }
@@ -147,7 +147,7 @@ double unit_at(const call& c, std::size_t i) {
   call::refuse("ERR unsupported unit provided. please use M, KM, FT, MI");
 }
 
-void say_position(call& c, geo::position at) {
+void reply_position(call& c, geo::position at) {
   c.reply.array(2);
   for (const double each : {at.longitude, at.latitude}) {
     auto text = printed("%.17f", each);
@@ -161,7 +161,7 @@ void say_position(call& c, geo::position at) {
   }
 }
 
-void say_distance(call& c, double distance) {
+void reply_distance(call& c, double distance) {
   c.reply.bulk(printed("%.4f", distance));
 }
 

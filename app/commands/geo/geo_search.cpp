@@ -134,11 +134,11 @@ void carry_out(call& c, const area_search& wanted, const sorted_set_value* set) 
       c.reply.array(1U + wanted.says_distance + wanted.says_score + wanted.says_position);
     c.reply.bulk(each.member);
     if (wanted.says_distance)
-      say_distance(c, each.distance);
+      reply_distance(c, each.distance);
     if (wanted.says_score)
       c.reply.integer(static_cast<std::int64_t>(each.score));
     if (wanted.says_position)
-      say_position(c, each.at);
+      reply_position(c, each.at);
   }
 }
 

@@ -13,9 +13,9 @@ namespace troupe::commands {
 [[nodiscard]] geo::position position_at(const call& c, std::size_t i);
 /// Argument `i`, a unit, in metres.
 [[nodiscard]] double unit_at(const call& c, std::size_t i);
-void say_position(call& c, geo::position at);
+void reply_position(call& c, geo::position at);
 /// In the unit that was asked for.
-void say_distance(call& c, double distance);
+void reply_distance(call& c, double distance);
 
 void georadius(call& c);
 void georadius_ro(call& c);

@@ -77,7 +77,7 @@ void expire_by(call& c, time_unit unit, std::string_view name) {
   if (c.has_passed(deadline)) {
     c.erase(c[1]);
   } else {
-    c.require_room_for_deadline(c[1]);
+    c.require_budget_for_deadline(c[1]);
     c.set_deadline(c[1], deadline);
   }
   c.reply.integer(1);
@@ -106,7 +106,7 @@ void persist(call& c) {
 
 /// -2: there is no key; -1: it stays; else what `tell` makes of the deadline.
 template <class F>
-void tell_deadline(call& c, F tell) {
+void reply_deadline(call& c, F tell) {
   const auto* found = c.db.find(c[1]);
   c.reply.integer(found == nullptr             ? std::int64_t{-2}
                       : found->deadline() == 0 ? std::int64_t{-1}
@@ -114,17 +114,17 @@ void tell_deadline(call& c, F tell) {
 }
 
 void ttl(call& c) {
-  tell_deadline(c, [&](std::int64_t at) { return (std::max<std::int64_t>(at - c.now(), 0) + 500) / 1000; });
+  reply_deadline(c, [&](std::int64_t at) { return (std::max<std::int64_t>(at - c.now(), 0) + 500) / 1000; });
 }
 void pttl(call& c) {
-  tell_deadline(c, [&](std::int64_t at) { return std::max<std::int64_t>(at - c.now(), 0); });
+  reply_deadline(c, [&](std::int64_t at) { return std::max<std::int64_t>(at - c.now(), 0); });
 }
 void expiretime(call& c) {
   // Of the latest deadline there can be, too.
-  tell_deadline(c, [](std::int64_t at) { return at / 1000 + (at % 1000 >= 500 ? 1 : 0); });
+  reply_deadline(c, [](std::int64_t at) { return at / 1000 + (at % 1000 >= 500 ? 1 : 0); });
 }
 void pexpiretime(call& c) {
-  tell_deadline(c, [](std::int64_t at) { return at; });
+  reply_deadline(c, [](std::int64_t at) { return at; });
 }
 
 // -- other names, other databases
@@ -278,7 +278,7 @@ void scan(call& c) {
     reply::append_bulk(found, each.key());
   };
   const auto next = c.db.scan(options.cursor, options.count, see, options.form);
-  say_scanned(c, next, count, found);
+  reply_scanned(c, next, count, found);
 }
 
 void randomkey(call& c) {

@@ -40,7 +40,7 @@ std::int64_t idle_time(const call& c, const delivery& of) {
 
 // -- XPENDING ---------------------------------------------------------------------------------------------------------
 
-void tell_summary(call& c) {
+void reply_summary(call& c) {
   const auto found = group_of(c);
   const auto& stream = found.stream;
   const auto count = stream.delivery_count(found.number);
@@ -70,7 +70,7 @@ void tell_summary(call& c) {
 
 void xpending(call& c) {
   if (c.size() == 3)
-    return tell_summary(c);
+    return reply_summary(c);
   if (c.size() < 6 || c.size() > 9)
     call::refuse(syntax_error);
   const bool has_idle = c.is(3, "idle");
@@ -171,7 +171,7 @@ std::uint64_t claiming_consumer(const call& c, stream_value& stream, kv::generat
   return consumer.number;
 }
 
-void tell_claimed(call& c, const stream_value& stream, const std::vector<stream_id>& claimed, bool only_ids) {
+void reply_claimed(call& c, const stream_value& stream, const std::vector<stream_id>& claimed, bool only_ids) {
   c.reply.array(claimed.size());
   for (const auto id : claimed) {
     if (only_ids)
@@ -217,7 +217,7 @@ void xclaim(call& c) {
     claimed.push_back(id);
     claimed_once.insert(id);
   }
-  tell_claimed(c, found.stream, claimed, options.only_ids); // First: if it is too large nothing is claimed.
+  reply_claimed(c, found.stream, claimed, options.only_ids); // First: if it is too large nothing is claimed.
   const bool moves_last = options.last > found.last;
   if (claimed.empty() && gone.empty() && !moves_last && !c.has_level(feature::redis_7_2))
     return;
@@ -284,7 +284,7 @@ void xautoclaim(call& c) {
     claimed.push_back(each.id);
   c.reply.array(3);
   say(c.reply, next);
-  tell_claimed(c, found.stream, claimed, only_ids);
+  reply_claimed(c, found.stream, claimed, only_ids);
   c.reply.array(gone.size());
   for (const auto id : gone)
     say(c.reply, id);

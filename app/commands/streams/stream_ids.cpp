@@ -87,7 +87,7 @@ void say(reply_writer& reply, kv::stream_id id) {
   reply.bulk({text, static_cast<std::size_t>(end - text)});
 }
 
-void say_parts(reply_writer& reply, const std::optional<kv::stream_value::entry>& entry) {
+void reply_parts(reply_writer& reply, const std::optional<kv::stream_value::entry>& entry) {
   if (!entry)
     return reply.null_array();
   std::uint64_t count = 0;
@@ -102,7 +102,7 @@ void say_parts(reply_writer& reply, const std::optional<kv::stream_value::entry>
 void say(reply_writer& reply, const kv::stream_value::entry& entry) {
   reply.array(2);
   say(reply, entry.id);
-  say_parts(reply, entry);
+  reply_parts(reply, entry);
 }
 
 kv::stream_value::group named_group(const call& c, const kv::stream_value& stream) {

@@ -30,7 +30,7 @@ struct written_id {
 
 void say(reply_writer& reply, kv::stream_id id);
 /// An array of fields and values; null if the entry is gone.
-void say_parts(reply_writer& reply, const std::optional<kv::stream_value::entry>& entry);
+void reply_parts(reply_writer& reply, const std::optional<kv::stream_value::entry>& entry);
 void say(reply_writer& reply, const kv::stream_value::entry& entry);
 
 /// The group that argument 3 names, of the stream that argument 2 names. Throws `refused` if there is none.

@@ -24,7 +24,7 @@ const stream_value& described_stream(const call& c) {
   return *stream;
 }
 
-void say_or_null(reply_writer& reply, std::optional<std::int64_t> number) {
+void reply_or_null(reply_writer& reply, std::optional<std::int64_t> number) {
   if (number)
     reply.integer(*number);
   else
@@ -32,20 +32,20 @@ void say_or_null(reply_writer& reply, std::optional<std::int64_t> number) {
 }
 
 /// What is known of how far a group has come: entries read, and entries left.
-void tell_progress(call& c, const stream_value& stream, const stream_value::group& group) {
+void reply_progress(call& c, const stream_value& stream, const stream_value::group& group) {
   c.reply.bulk("entries-read");
-  say_or_null(c.reply, group.read);
+  reply_or_null(c.reply, group.read);
   const auto read = group.read && !stream.has_gap_from(group.last) ? group.read : stream.added_up_to(group.last);
   c.reply.bulk("lag");
   if (stream.added == 0)
     c.reply.integer(0);
   else
-    say_or_null(c.reply,
+    reply_or_null(c.reply,
                 read ? std::optional{static_cast<std::int64_t>(stream.added - static_cast<std::uint64_t>(*read))}
                      : std::nullopt);
 }
 
-void tell_entry_at(call& c, const stream_value& stream, std::uint64_t place) {
+void reply_entry_at(call& c, const stream_value& stream, std::uint64_t place) {
   if (stream.size() == 0)
     c.reply.null();
   else
@@ -89,7 +89,7 @@ std::uint64_t tree_nodes(const stream_value& stream) {
   return std::max<std::uint64_t>(nodes, 1); // The root is always there.
 }
 
-void tell_head(call& c, const stream_value& stream) {
+void reply_head(call& c, const stream_value& stream) {
   c.reply.bulk("length");
   c.reply.integer(stream.size());
   c.reply.bulk("radix-tree-keys");
@@ -108,7 +108,7 @@ void tell_head(call& c, const stream_value& stream) {
 
 /// Up to `count` of the deliveries that `walk` shows, as many as `all` there are.
 template <class Walk, class F>
-void tell_deliveries(call& c, std::uint64_t all, std::uint64_t count, Walk walk, F tell) {
+void reply_deliveries(call& c, std::uint64_t all, std::uint64_t count, Walk walk, F tell) {
   c.reply.bulk("pel-count");
   c.reply.integer(all);
   c.reply.bulk("pending");
@@ -121,14 +121,14 @@ void tell_deliveries(call& c, std::uint64_t all, std::uint64_t count, Walk walk,
     });
 }
 
-void tell_group(call& c, const stream_value& stream, const stream_value::group& group, std::uint64_t count) {
+void reply_group(call& c, const stream_value& stream, const stream_value::group& group, std::uint64_t count) {
   c.reply.map(7);
   c.reply.bulk("name");
   c.reply.bulk(group.name);
   c.reply.bulk("last-delivered-id");
   say(c.reply, group.last);
-  tell_progress(c, stream, group);
-  tell_deliveries(
+  reply_progress(c, stream, group);
+  reply_deliveries(
       c, stream.delivery_count(group.number), count, [&](auto see) { stream.walk_deliveries(group.number, {}, see); },
       [&](const stream_value::delivery& each) {
         c.reply.array(4);
@@ -149,7 +149,7 @@ void tell_group(call& c, const stream_value& stream, const stream_value::group& 
       c.reply.bulk("active-time");
       c.reply.integer(consumer.active.value_or(consumer.seen));
     }
-    tell_deliveries(
+    reply_deliveries(
         c, stream.held_count(consumer.number), count,
         [&](auto see) { stream.walk_held(group.number, consumer.number, {}, see); },
         [&](const stream_value::delivery& each) {
@@ -161,17 +161,17 @@ void tell_group(call& c, const stream_value& stream, const stream_value::group& 
   });
 }
 
-void tell_stream(call& c) {
+void reply_stream(call& c) {
   const auto& stream = described_stream(c);
   if (c.size() == 3) {
     c.reply.map(10);
-    tell_head(c, stream);
+    reply_head(c, stream);
     c.reply.bulk("groups");
     c.reply.integer(stream.group_count());
     c.reply.bulk("first-entry");
-    tell_entry_at(c, stream, 0);
+    reply_entry_at(c, stream, 0);
     c.reply.bulk("last-entry");
-    return tell_entry_at(c, stream, stream.size() - 1);
+    return reply_entry_at(c, stream, stream.size() - 1);
   }
   if (!c.is(3, "full") || (c.size() != 4 && (c.size() != 6 || !c.is(4, "count"))))
     refuse_options(c, "XINFO");
@@ -179,7 +179,7 @@ void tell_stream(call& c) {
   const auto count =
       wanted == 0 ? std::numeric_limits<std::uint64_t>::max() : static_cast<std::uint64_t>(wanted < 0 ? 10 : wanted);
   c.reply.map(9);
-  tell_head(c, stream);
+  reply_head(c, stream);
   c.reply.bulk("entries");
   auto left = std::min(count, stream.size());
   c.reply.array(left);
@@ -190,10 +190,10 @@ void tell_stream(call& c) {
     });
   c.reply.bulk("groups");
   c.reply.array(stream.group_count());
-  stream.walk_groups([&](const stream_value::group& each) { tell_group(c, stream, each, count); });
+  stream.walk_groups([&](const stream_value::group& each) { reply_group(c, stream, each, count); });
 }
 
-void tell_groups(call& c) {
+void reply_groups(call& c) {
   const auto& stream = described_stream(c);
   c.reply.array(stream.group_count());
   stream.walk_groups([&](const stream_value::group& each) {
@@ -206,11 +206,11 @@ void tell_groups(call& c) {
     c.reply.integer(stream.delivery_count(each.number));
     c.reply.bulk("last-delivered-id");
     say(c.reply, each.last);
-    tell_progress(c, stream, each);
+    reply_progress(c, stream, each);
   });
 }
 
-void tell_consumers(call& c) {
+void reply_consumers(call& c) {
   const auto& stream = described_stream(c);
   const auto group = named_group(c, stream).number;
   c.reply.array(stream.consumer_count(group));
@@ -244,11 +244,11 @@ void xinfo_help(call& c) {
 // clang-format off
 constexpr command stream_info_table[] = {
     {.name = "xinfo", .arity = -2, .summary = "Describe a stream, its groups or their consumers"},
-    {.name = "xinfo|consumers", .arity = 4, .flags = readonly, .keys = {key_at(2, reads)}, .run = tell_consumers,
+    {.name = "xinfo|consumers", .arity = 4, .flags = readonly, .keys = {key_at(2, reads)}, .run = reply_consumers,
      .tips = varying},
-    {.name = "xinfo|groups", .arity = 3, .flags = readonly, .keys = {key_at(2, reads)}, .run = tell_groups},
+    {.name = "xinfo|groups", .arity = 3, .flags = readonly, .keys = {key_at(2, reads)}, .run = reply_groups},
     {.name = "xinfo|help", .arity = 2, .flags = loading | stale, .run = xinfo_help},
-    {.name = "xinfo|stream", .arity = -3, .flags = readonly, .keys = {key_at(2, reads)}, .run = tell_stream},
+    {.name = "xinfo|stream", .arity = -3, .flags = readonly, .keys = {key_at(2, reads)}, .run = reply_stream},
 };
 // clang-format on
 

@@ -108,7 +108,7 @@ namespace {
 
 /// Tells up to `count` entries behind an id, and calls `see(id)` with each, which must leave them as they are.
 template <class F>
-void tell_behind(call& c, const stream_value& stream, stream_id after, std::uint64_t count, F see) {
+void reply_entries_after(call& c, const stream_value& stream, stream_id after, std::uint64_t count, F see) {
   const auto first = kv::id_after(after);
   const auto begin = first ? stream.first_from(*first) : stream.size();
   auto left = std::min(count, stream.size() - begin);
@@ -129,9 +129,9 @@ struct given {
   bool is_told = false;
 };
 
-void tell_new(call& c, const stream_read& wanted, const stream_value& stream, given& to) {
+void reply_new(call& c, const stream_read& wanted, const stream_value& stream, given& to) {
   auto& group = to.group;
-  tell_behind(c, stream, group.last, wanted.count, [&](stream_id id) {
+  reply_entries_after(c, stream, group.last, wanted.count, [&](stream_id id) {
     // The count goes on as long as no entry behind was deleted; else it is found anew, if it can be.
     group.read = group.read && !stream.has_gap_from(id)
         ? static_cast<std::int64_t>(static_cast<std::uint64_t>(*group.read) + 1)
@@ -143,7 +143,7 @@ void tell_new(call& c, const stream_read& wanted, const stream_value& stream, gi
 }
 
 /// What the consumer was given before and has not acknowledged.
-void tell_held(call& c, const stream_read& wanted, const stream_value& stream, given& to, stream_id after) {
+void reply_held(call& c, const stream_read& wanted, const stream_value& stream, given& to, stream_id after) {
   c.spend(call::element_work * to.deliveries.size());
   std::map<stream_id, stream_value::delivery> held;
   if (const auto first = kv::id_after(after)) {
@@ -162,7 +162,7 @@ void tell_held(call& c, const stream_read& wanted, const stream_value& stream, g
     c.reply.array(2);
     say(c.reply, id);
     const auto entry = stream.find(id);
-    say_parts(c.reply, entry);
+    reply_parts(c.reply, entry);
     if (!entry)
       continue;
     each.time = c.now();
@@ -222,11 +222,11 @@ bool collect(call& c, const stream_read& wanted, bool has_waited) {
       c.reply.array(2);
     c.reply.bulk(each.key);
     if (to == nullptr)
-      tell_behind(c, *stream, after, wanted.count, [](stream_id) {});
+      reply_entries_after(c, *stream, after, wanted.count, [](stream_id) {});
     else if (each.is_new)
-      tell_new(c, wanted, *stream, *to);
+      reply_new(c, wanted, *stream, *to);
     else
-      tell_held(c, wanted, *stream, *to, after);
+      reply_held(c, wanted, *stream, *to, after);
     if (to != nullptr)
       to->is_told = true;
   }

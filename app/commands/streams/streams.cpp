@@ -155,7 +155,7 @@ void xlen(call& c) {
   c.reply.integer(found != nullptr ? found->size() : 0);
 }
 
-void tell_range(call& c, std::size_t first_at, std::size_t last_at) {
+void reply_with_range(call& c, std::size_t first_at, std::size_t last_at) {
   const auto first = first_id_at(c, first_at);
   const auto last = last_id_at(c, last_at);
   auto most = std::numeric_limits<std::uint64_t>::max();
@@ -185,10 +185,10 @@ void tell_range(call& c, std::size_t first_at, std::size_t last_at) {
 }
 
 void xrange(call& c) {
-  tell_range(c, 2, 3);
+  reply_with_range(c, 2, 3);
 }
 void xrevrange(call& c) {
-  tell_range(c, 3, 2);
+  reply_with_range(c, 3, 2);
 }
 
 void xdel(call& c) {

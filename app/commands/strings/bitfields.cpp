@@ -167,7 +167,7 @@ void bitfield(call& c) {
     if (each.what != action::get)
       end = std::max(end, each.offset + each.type.width);
   const auto size = c.string(c[1]).value_or("").size();
-  require_room_in_string(c, size, (end + 7) / 8);
+  require_budget_in_string(c, size, (end + 7) / 8);
   constexpr std::size_t most_number_bytes = 32;
   c.reply.require_room(most_number_bytes * steps.size());
   // The string reaches to the last field that is written to, even if it stays as it is in the end.

@@ -31,7 +31,7 @@ std::size_t most_string_bytes(const call& c) {
 }
 
 // Sessions store replies, so the error must stay that of release 0.3 below level 3.
-void require_room_in_string(const call& c, std::size_t size, std::uint64_t end) {
+void require_budget_in_string(const call& c, std::size_t size, std::uint64_t end) {
   if (const auto most = most_string_bytes(c); end > most)
     call::refuse("ERR Troupe changes only the first " + std::to_string(most >> 20)
                  + " MiB of a string in place; spread the data over several keys");
@@ -56,7 +56,7 @@ void setbit(call& c) {
   const auto offset = bit_offset(c, 2);
   const auto bit = c.integer_within(3, 0, 1, "ERR bit is not an integer or out of range");
   const auto bytes = c.string(c[1]).value_or("");
-  require_room_in_string(c, bytes.size(), offset / 8 + 1);
+  require_budget_in_string(c, bytes.size(), offset / 8 + 1);
   const bool old = bit_at(bytes, offset);
   const auto mask = 0x80U >> offset % 8;
   const auto byte = offset / 8 < bytes.size() ? static_cast<unsigned char>(bytes[offset / 8]) : 0U;

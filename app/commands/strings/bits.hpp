@@ -19,7 +19,7 @@ inline constexpr std::string_view bad_bit_offset = "ERR bit offset is not an int
 [[nodiscard]] std::size_t most_string_bytes(const call& c);
 
 /// Throws `refused` unless a string of `size` bytes may be changed up to byte `end`. Growth past 16 MiB counts as work.
-void require_room_in_string(const call& c, std::size_t size, std::uint64_t end);
+void require_budget_in_string(const call& c, std::size_t size, std::uint64_t end);
 
 // See bitfields.cpp.
 void bitfield(call& c);

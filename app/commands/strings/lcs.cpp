@@ -90,7 +90,7 @@ std::vector<match> matches_of(const length_table& table, std::string_view first,
   return found;
 }
 
-void say_range(call& c, std::size_t from, std::size_t size) {
+void reply_range(call& c, std::size_t from, std::size_t size) {
   c.reply.array(2);
   c.reply.integer(static_cast<std::uint64_t>(from));
   c.reply.integer(static_cast<std::uint64_t>(from + size - 1));
@@ -146,8 +146,8 @@ void lcs(call& c) {
   c.reply.array(found.size());
   for (const auto& each : found) {
     c.reply.array(says_sizes ? 3 : 2);
-    say_range(c, each.first, each.size);
-    say_range(c, each.second, each.size);
+    reply_range(c, each.first, each.size);
+    reply_range(c, each.second, each.size);
     if (says_sizes)
       c.reply.integer(static_cast<std::uint64_t>(each.size));
   }

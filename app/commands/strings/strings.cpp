@@ -185,7 +185,7 @@ void getex(call& c) {
   const auto value = c.string(c[1]);
   const auto deadline = value ? deadline_by(c, expiry, "getex") : 0;
   if (deadline != 0 && !c.has_passed(deadline))
-    c.require_room_for_deadline(c[1]);
+    c.require_budget_for_deadline(c[1]);
   reply_string(c, value);
   if (deadline != 0 && c.has_passed(deadline))
     c.erase(c[1]);
@@ -304,7 +304,7 @@ void setrange(call& c) {
   constexpr auto limit_of_redis = std::uint64_t{512} << 20;
   if (end > limit_of_redis)
     call::refuse(too_long);
-  require_room_in_string(c, size, end);
+  require_budget_in_string(c, size, end);
   c.db.write(c[1], static_cast<std::size_t>(offset), c[3]);
   c.notify(event_class::string, "setrange");
   c.reply.integer(std::max<std::uint64_t>(size, end));

@@ -58,9 +58,9 @@ public:
 
   // A leader bounds the cached scripts by its own memory limit. The twins of other nodes could not know that bound.
   std::unique_ptr<state_machine> fork() override {
-    auto tip = store_->fork();
-    dynamic_cast<kv::store&>(*tip).set_options({});
-    return std::make_unique<store_with_twin>(std::move(tip));
+    auto speculative = store_->fork();
+    dynamic_cast<kv::store&>(*speculative).set_options({});
+    return std::make_unique<store_with_twin>(std::move(speculative));
   }
 
   bool needs_evaluation(std::string_view content) const override { return store_->needs_evaluation(content); }

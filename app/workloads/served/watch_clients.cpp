@@ -64,7 +64,7 @@ private:
   using purpose = watch_round::purpose;
 
   /// Returns two new keys that share their slot and their mark.
-  std::pair<std::string, std::string> keys_with_one_mark() {
+  std::pair<std::string, std::string> keys_with_one_watch_version() {
     for (;;) {
       auto key = key_in(0, 'w' + std::to_string(++keys_));
       const auto [unpaired, is_first] = unpaired_.try_emplace(kv::shared_state::bucket_of(0, kv::key_hash(key)), key);
@@ -74,7 +74,7 @@ private:
   }
 
   void plan(watch_round& round) {
-    const auto [key, neighbour] = keys_with_one_mark();
+    const auto [key, neighbour] = keys_with_one_watch_version();
     round.key = key;
     const auto add = [&](line_id line, const words& command, purpose what = purpose::none) {
       round.turns.push_back({line, {command}, what});

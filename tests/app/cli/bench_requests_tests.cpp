@@ -28,7 +28,7 @@ std::string say(const bench_settings& settings, int count, std::size_t piece = 1
   outgoing out;
   std::string all;
   for (int i = 0; i < count; ++i) {
-    asks.say_next(out);
+    asks.append_next_request(out);
     if (!out.has_room() || i % 7 == 0)
       all += drain(out, piece);
   }
@@ -72,7 +72,7 @@ TEST_CASE("Requests are RESP, with keys that can be recognised and values of the
   CHECK(say(settings, 1) == "*2\r\n$3\r\nGET\r\n$25\r\ntroupe-bench:000000000000\r\n");
   requests asks{settings};
   outgoing out;
-  asks.say_first_set(out, 123'456'789'012);
+  asks.append_first_set(out, 123'456'789'012);
   CHECK(drain(out).find("\r\ntroupe-bench:123456789012\r\n$5\r\n") != std::string::npos);
 }
 
@@ -95,11 +95,11 @@ TEST_CASE("Writing all keys first changes nothing of what is asked after it") {
   requests with{settings};
   requests without{settings};
   outgoing out;
-  with.say_first_set(out, 0);
+  with.append_first_set(out, 0);
   drain(out);
-  with.say_next(out);
+  with.append_next_request(out);
   const auto after = drain(out);
-  without.say_next(out);
+  without.append_next_request(out);
   CHECK(after == drain(out));
 }
 

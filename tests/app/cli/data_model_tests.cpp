@@ -89,7 +89,7 @@ TEST_CASE("The simulator's model answers about keys of every type whatever the s
     }
     const auto answer = played.ask(request);
     if (!request.watched.empty())
-      ++(answer == not_carried_out ? failed : carried_out);
+      ++(answer == not_executed ? failed : carried_out);
     answers[request.commands[0][0]].insert(answer);
     REQUIRE_MESSAGE(!played.oracle.broken(), *played.oracle.broken());
   }
@@ -165,7 +165,7 @@ TEST_CASE("The simulator's oracle notices half a transaction, and a watched chan
   }
   SUBCASE("it is not carried out") {
     both.since = 0;
-    tell(both, not_carried_out);
+    tell(both, not_executed);
     tell(request_of({{"INCRBY", "g0b", "1"}}), ":1\r\n");
     CHECK_FALSE(oracle.broken());
   }

@@ -192,7 +192,7 @@ TEST_CASE("A command whose pieces were dropped goes as one entry") {
   const auto value = value_of(400);
   node.hands_in(node.writer, request({"SET", "k", value}) + request({"GET", "k"}));
   node.answers_next();
-  applied(node.store, testing::encoded(kv::opcode::tick, {}), commands::uploads::patience + 1);
+  applied(node.store, testing::encoded(kv::opcode::tick, {}), commands::uploads::timeout + 1);
   CHECK_EQ(node.finishes(node.writer), "+OK\r\n" + bulk(value));
   CHECK(node.pieces() == sizes{160, 160, 0}); // The last one ends the upload.
 }
@@ -327,7 +327,7 @@ TEST_CASE("The upload of a node that died asks for an entry in time, which drops
   kv::store store{
       {[&](const commands::replica_events& events) { due = std::get<commands::entry_due>(events.back()).unix_time; }}};
   applied(store, piece(1, "abcdef", 0, 2), 5000);
-  CHECK_EQ(due, 5000 + commands::uploads::patience);
+  CHECK_EQ(due, 5000 + commands::uploads::timeout);
   applied(store, testing::encoded(kv::opcode::tick, {}), due);
   CHECK(store.state_hash() != kv::store{}.state_hash());
   applied(store, testing::encoded(kv::opcode::tick, {}), due + 1);

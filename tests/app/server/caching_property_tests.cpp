@@ -272,7 +272,7 @@ private:
         catch_up(each, log_.size());
         hear_news(each);
         if (round % 10 == 9) { // An answer may wait for an entry that a snapshot has replaced.
-          each.house.passed += reply_order::patience;
+          each.house.passed += reply_order::timeout;
           each.house.wakes();
           hear(each);
         }

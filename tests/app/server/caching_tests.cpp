@@ -160,7 +160,7 @@ TEST_CASE("An answer whose entry the replica never reports goes between two inva
   house.key_news.clear(); // A snapshot has replaced the entry.
   const auto bracketed = all_changed + std::string{":1\r\n"} + all_changed;
   SUBCASE("after a while") {
-    house.passes(reply_order::patience - std::chrono::milliseconds{100});
+    house.passes(reply_order::timeout - std::chrono::milliseconds{100});
     CHECK_EQ(house.hears(house.reader), "");
     house.passes(std::chrono::milliseconds{200});
     CHECK_EQ(house.hears(house.reader), bracketed);

@@ -241,15 +241,15 @@ TEST_CASE("CLIENT LIST walks thousands of clients over several turns, and lists 
 /// Its clock is the processor time of this thread, which a busy machine does not raise.
 class timed_gateway : public fake_gateway {
 public:
-  duration turn_time() const override { return thread_time() - turn_began_; }
+  duration turn_time() const override { return thread_time() - iteration_began_; }
 
   /// Runs `first`, and more turns while the client has work. Returns the longest turn.
   duration longest_turn(std::uint64_t id, const auto& first) {
-    turn_began_ = thread_time();
+    iteration_began_ = thread_time();
     first();
     auto longest = turn_time();
     do {
-      turn_began_ = thread_time();
+      iteration_began_ = thread_time();
       step(server_due{server_due::next_turn});
       asks(id, "");
       if (std::exchange(questions, 0) > 0)
@@ -267,7 +267,7 @@ private:
     return std::chrono::seconds{time.tv_sec} + std::chrono::nanoseconds{time.tv_nsec};
   }
 
-  duration turn_began_ = thread_time();
+  duration iteration_began_ = thread_time();
 };
 
 /// Returns uses of a command that are as large as its arity allows, or that repeat it.

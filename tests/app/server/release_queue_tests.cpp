@@ -73,7 +73,7 @@ TEST_CASE("The release queue waits for a string's readers, but not for ever") {
 
   SUBCASE("the reader ends") {
     reply = {};
-    CHECK_EQ(queue.step(instant{} + release_queue::patience).size(), release_queue::step_bytes);
+    CHECK_EQ(queue.step(instant{} + release_queue::timeout).size(), release_queue::step_bytes);
   }
   SUBCASE("other strings pass it") {
     queue.add(string_of(large_bytes), {});
@@ -82,7 +82,7 @@ TEST_CASE("The release queue waits for a string's readers, but not for ever") {
     CHECK((part.data() != reply.view().data()));
   }
   SUBCASE("the reader stays") {
-    CHECK(queue.step(instant{} + release_queue::patience).empty());
+    CHECK(queue.step(instant{} + release_queue::timeout).empty());
     CHECK_FALSE(queue.due());
     CHECK_EQ(queue.bytes(), 0);
   }

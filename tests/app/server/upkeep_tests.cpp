@@ -183,7 +183,7 @@ TEST_CASE("Reads do not wait for the answers of a silent shard") {
   node.says(node.client_comes(), "GET up\r\n");
   node.turn_ends();
   CHECK_EQ(node.handed_in(), words{"query 1"});
-  node.passed += submissions::patience_with_shards;
+  node.passed += submissions::shards_timeout;
   CHECK(node.wake_ups.contains(node.now()));
   node.wakes();
   CHECK_EQ(node.handed_in(), words{"query 1", "query 1"});

@@ -423,9 +423,9 @@ TEST_CASE("A store copies for a fork only if that outlives its next entry") {
   CHECK(one.ask({"INCR", "a"}) == ":2\r\n");
   CHECK(one.store.state().all.at(0).now() == generation);
 
-  const auto tip = one.store.fork();
+  const auto speculative = one.store.fork();
   CHECK(one.ask({"INCR", "a"}) == ":3\r\n");
-  CHECK(apply_to(*tip, one.index, call({"INCRBY", "a", "5"})) == ":7\r\n");
+  CHECK(apply_to(*speculative, one.index, call({"INCRBY", "a", "5"})) == ":7\r\n");
   CHECK(one.ask({"INCR", "a"}) == ":4\r\n");
 }
 
@@ -437,11 +437,11 @@ TEST_CASE("A tip gives up a command that would copy much of a collection") {
   one.ask(push);
   one.grant(limits_of(kib));
   const auto removal = call({"LREM", "list", "0", "gone"});
-  const auto tip = one.store.fork();
-  CHECK(apply_to(*tip, one.index + 1, call({"LSET", "list", "1", "x"})) == "+OK\r\n");
+  const auto speculative = one.store.fork();
+  CHECK(apply_to(*speculative, one.index + 1, call({"LSET", "list", "1", "x"})) == "+OK\r\n");
   const command large{log_index{one.index + 2}, term_number{1}, 1'000'000, 0, removal, 3};
   answer_list answers;
-  CHECK_THROWS_AS(static_cast<void>(tip->apply({&large, 1}, answers)), fork_abandoned);
+  CHECK_THROWS_AS(static_cast<void>(speculative->apply({&large, 1}, answers)), fork_abandoned);
   one.watch("list");
   CHECK_THROWS_AS(static_cast<void>(one.store.fork()->apply({&large, 1}, answers)), fork_abandoned);
   CHECK(one.apply(removal) == ":25000\r\n");

@@ -189,12 +189,12 @@ TEST_CASE("ONCE: the fork of a shard has that shard's reserve") {
   one.apply(call({"MSET", "n", std::string(100'000, 'v'), "a", "1"}));
   one.set_full(true);
   REQUIRE(one.once(1, get).starts_with('$'));
-  const auto tip = one.store.fork();
+  const auto speculative = one.store.fork();
   std::string entry;
   commands::append_once(entry, {"default", first_id, one.end, 2});
   entry += call({"DEL", "a"});
   const auto deletion = one.next(entry);
-  for (auto* each : std::vector<state_machine*>{tip.get(), &one.store}) {
+  for (auto* each : std::vector<state_machine*>{speculative.get(), &one.store}) {
     answer_list answers;
     REQUIRE(each->apply({&deletion, 1}, answers) == 1);
     CHECK(is_error(answers.bytes, "-OOM", "has not run"));

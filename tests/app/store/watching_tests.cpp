@@ -243,9 +243,9 @@ TEST_CASE("WATCH: snapshots and forks have the table") {
   testing::chunk_list chunks{{snapshot}};
   loaded.load(chunks);
   CHECK(testing::dump(loaded) == snapshot);
-  const auto tip = at.machine.fork();
+  const auto speculative = at.machine.fork();
   const auto first = at.index;
-  for (auto* each : std::vector<state_machine*>{tip.get(), &loaded, &at.machine}) {
+  for (auto* each : std::vector<state_machine*>{speculative.get(), &loaded, &at.machine}) {
     CHECK(testing::dump(at.machine) == snapshot);
     at.index = first + 1;
     at.apply(watched_store::entry_of("SET o w"), *each);
@@ -254,7 +254,7 @@ TEST_CASE("WATCH: snapshots and forks have the table") {
     ++at.index;
     CHECK(at.apply(watched_store::transaction_on(kept), *each) == "*0\r\n");
   }
-  CHECK((tip->state_hash() == at.machine.state_hash()));
+  CHECK((speculative->state_hash() == at.machine.state_hash()));
   CHECK((loaded.state_hash() == at.machine.state_hash()));
 }
 
@@ -276,9 +276,9 @@ TEST_CASE("A shared state has the same memory, watches and snapshot, and neither
   CHECK(at.apply(watched_store::transaction_on(watch), twin) == "*0\r\n");
   ++at.index;
   CHECK(at.apply(watched_store::entry_of("RPUSH list d"), twin) == ":3\r\n");
-  const auto tip = twin.fork();
+  const auto speculative = twin.fork();
   ++at.index;
-  CHECK(at.apply(watched_store::entry_of("RPUSH list e"), *tip) == ":4\r\n");
+  CHECK(at.apply(watched_store::entry_of("RPUSH list e"), *speculative) == ":4\r\n");
   CHECK(at.apply(watched_store::entry_of("LLEN list"), twin) == ":3\r\n");
   CHECK(testing::dump(at.machine) == later);
 }
