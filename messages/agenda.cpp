@@ -115,7 +115,8 @@ std::optional<agenda> agenda::decode(std::string_view bytes) {
     const auto sender = take_sender(in);
     const auto silence = in.take<std::uint64_t>();
     if (silence >> 62 != 0
-        || (!TROUPE_MUTANT(snapshot_omits_monitors) && !made.monitors_.set(name, {sender, static_cast<std::int64_t>(silence)})))
+        || (!TROUPE_MUTANT(snapshot_omits_monitors)
+            && !made.monitors_.set(name, {sender, static_cast<std::int64_t>(silence)})))
       return std::nullopt;
   }
   made.now_ = time;

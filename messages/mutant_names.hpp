@@ -196,7 +196,8 @@ TROUPE_MUTANT_NAMES(TROUPE_MUTANT_ALIAS)
 
 /// Returns the mutant's name, or its code if it has no name.
 [[nodiscard]] constexpr std::string_view alias_of(const mutant_row& row) {
-#define TROUPE_MUTANT_CASE(code, name) case mutant::code: return #name;
+#define TROUPE_MUTANT_CASE(code, name)                                                                                 \
+  case mutant::code: return #name;
   switch (row.what) {
     TROUPE_MUTANT_NAMES(TROUPE_MUTANT_CASE)
   default: return row.name;

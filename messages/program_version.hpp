@@ -14,7 +14,6 @@ namespace troupe {
 /// Links, promises, `level` entries and snapshots carry this number. Compare two of them with `covers`.
 using versioned_level = std::uint32_t;
 
-
 [[nodiscard]] constexpr feature_level level_in(versioned_level both) {
   return both & 0xffU;
 }

@@ -394,11 +394,14 @@ void applier_core::advance(visit_machines& request) {
 void applier_core::advance(evaluation_workload& block) {
   const auto& asked = block.asked;
   if (!std::exchange(block.has_fork, true)) {
-    if (speculative_ && (speculative_->ends_at() <= now_ || (speculative_->epoch() != asked.epoch && !TROUPE_MUTANT(fork_outlives_term))))
+    if (speculative_
+        && (speculative_->ends_at() <= now_
+            || (speculative_->epoch() != asked.epoch && !TROUPE_MUTANT(fork_outlives_term))))
       speculative_.reset();
     if (!speculative_)
-      speculative_.emplace(*machine_, speculative_state::origin{std::max(applied_, resumed()), level_, sessions_, pieces_, asked.epoch},
-                   now_);
+      speculative_.emplace(
+          *machine_, speculative_state::origin{std::max(applied_, resumed()), level_, sessions_, pieces_, asked.epoch},
+          now_);
     speculative_->add(asked.uncommitted);
   } else if (!block.began_at) {
     if (speculative_->catch_up(now_))

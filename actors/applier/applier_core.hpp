@@ -4,8 +4,8 @@
 
 #include "actors/applier/checkpoints.hpp"
 #include "actors/applier/part_builder.hpp"
-#include "actors/applier/speculative_state.hpp"
 #include "actors/applier/speculation_policy.hpp"
+#include "actors/applier/speculative_state.hpp"
 #include "actors/applier/view_guard.hpp"
 #include "actors/applier/workload.hpp"
 #include "messages/application.hpp"

@@ -25,7 +25,9 @@ public:
 
   [[nodiscard]] bool is_dense() const { return is_dense_; }
   /// `state_bytes` is by `state_machine::measure_state`.
-  [[nodiscard]] bool keeps_fork(std::uint64_t state_bytes) const { return is_dense_ || state_bytes < small_state_bytes; }
+  [[nodiscard]] bool keeps_fork(std::uint64_t state_bytes) const {
+    return is_dense_ || state_bytes < small_state_bytes;
+  }
 
 private:
   /// Blocks are dense if their average gap is below this, or below a multiple of their cost.

@@ -68,7 +68,7 @@ bool speculative_state::catch_up(instant now) {
 }
 
 bool speculative_state::append(const entry_view& entry, const evaluate_entries& asked, entry_block_builder& out,
-                 std::vector<entry_block>& more) {
+                               std::vector<entry_block>& more) {
   last_ = entry.index;
   if (entry.kind == entry_kind::command && runs_on_fork(sessions_.judge(asked.first.term))
       && fork_->needs_evaluation(entry.content)) {
@@ -81,7 +81,8 @@ bool speculative_state::append(const entry_view& entry, const evaluate_entries& 
   return false;
 }
 
-std::optional<request_name> speculative_state::name_of(const entry_view& request, const session_table::stretch& next) const {
+std::optional<request_name> speculative_state::name_of(const entry_view& request,
+                                                       const session_table::stretch& next) const {
   if (namer_ != nullptr)
     return namer_->name_of(request.content);
   return next.what == session_table::verdict::next ? std::optional{request_name::of(next.id, next.first)}
@@ -89,7 +90,7 @@ std::optional<request_name> speculative_state::name_of(const entry_view& request
 }
 
 void speculative_state::evaluate(const entry_view& entry, const evaluate_entries& asked, entry_block_builder& out,
-                   std::vector<entry_block>& more) {
+                                 std::vector<entry_block>& more) {
   const auto term = asked.first.term;
   const auto next = sessions_.judge(term);
   const auto room = asked.proposal_bytes - bytes_before_last(asked);

@@ -68,7 +68,8 @@ void member_history::hear(const linked_members& linked) {
 bool member_history::hears(peer_id id) const {
   const auto* known = committed_.find(id);
   const auto* on_link = linked_.members.find(id);
-  return (known != nullptr && on_link != nullptr && known->since == on_link->since) || TROUPE_MUTANT(accepts_removed_node);
+  return (known != nullptr && on_link != nullptr && known->since == on_link->since)
+      || TROUPE_MUTANT(accepts_removed_node);
 }
 
 bool member_history::is_behind() const {

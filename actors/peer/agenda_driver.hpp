@@ -37,7 +37,7 @@ private:
 
   peer_context& peer_;
   std::shared_ptr<const agenda_report> report_; ///< Null if the state machine has no agenda.
-  term_number term_;                            ///< The term that this peer leads, once earlier terms are applied. Or 0.
+  term_number term_; ///< The term that this peer leads, once earlier terms are applied. Or 0.
   bool has_courier_ = false;
   std::uint64_t handed_ = 0; ///< The courier has the effects up to here.
   std::uint64_t done_ = 0;   ///< Its receiver has acknowledged them up to here.

@@ -27,7 +27,8 @@ std::vector<fact> clock_warnings::step(const raft_state& peer, instant now) {
   if (!std::exchange(was_ahead_, is_stuck) && is_stuck)
     lines.push_back(fact::of(fact::weight::warn, "event=log_time_ahead ms=", peer.clock.ahead() / 1000,
                              " why=\"keys with a fixed deadline expire that much too early; ",
-                             "setting the time back needs feature level ", peer.group == group_id{} ? feature::time_set_back : feature::shard_time_set_back,
+                             "setting the time back needs feature level ",
+                             peer.group == group_id{} ? feature::time_set_back : feature::shard_time_set_back,
                              ": see troupe upgrade finish\""));
   return lines;
 }

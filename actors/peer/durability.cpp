@@ -33,7 +33,9 @@ peer_message as_refusal(peer_message reply, term_number term) {
 
 void durability::cut(log_index from) {
   auto& entries = next_.append;
-  std::erase_if(entries, [from](const entry_batch& each) { return each.first() >= from && !TROUPE_MUTANT(deposed_leader_sends); });
+  std::erase_if(entries, [from](const entry_batch& each) {
+    return each.first() >= from && !TROUPE_MUTANT(deposed_leader_sends);
+  });
   if (!entries.empty() && entries.back().first() < from && entries.back().last() >= from)
     entries.back() = entries.back().slice(entries.back().first(), from.before());
   if (from <= written_last_)

@@ -31,7 +31,8 @@ std::optional<raft_event::evaluated> evaluations::advance(log_index fed) {
     return std::nullopt;
   if (!results_.empty())
     return take_result(*leading);
-  if ((state.commit < intent_ && !TROUPE_MUTANT(runs_before_intent_commits)) || state.applied < awaited_ || reporter_.is_reporting())
+  if ((state.commit < intent_ && !TROUPE_MUTANT(runs_before_intent_commits)) || state.applied < awaited_
+      || reporter_.is_reporting())
     return std::nullopt;
   // These blocks use up their session's numbers. So no node sends the request to the next leader, and stops that too.
   // A queue of slow requests must not outlast its clients' deadlines either, or it would keep all others out.

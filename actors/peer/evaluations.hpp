@@ -53,7 +53,7 @@ private:
   term_number term_;                          ///< The term of the last block that was sent.
   std::optional<std::int64_t> open_time_;     ///< That block's log time, until the applier has answered.
   std::deque<raft_event::evaluated> results_; ///< They wait for room among the uncommitted entries.
-  log_index intent_;                            ///< Evaluation waits until this intent record is committed.
+  log_index intent_;                          ///< Evaluation waits until this intent record is committed.
   log_index awaited_;                         ///< Evaluation waits until this entry is applied.
   std::shared_ptr<evaluation_watch> watch_;   ///< Of the open block; may be null.
   std::uint64_t progress_ = 0;                ///< As last seen there.

@@ -2,10 +2,10 @@
 /// The typed handles of a peer. `peer_actor` has all its messages, and converts to each of the others.
 #pragma once
 
-#include "messages/sighting.hpp"
 #include "actors/members/messages.hpp"
 #include "actors/peer/raft_events.hpp"
 #include "messages/protocol.hpp"
+#include "messages/sighting.hpp"
 
 #include <caf/all.hpp>
 

@@ -81,7 +81,8 @@ void leader::flush(instant lease_time) {
     confirm_reads(); // A leader alone is its own quorum.
   if (is_leased) {
     peer_.counters.lease_reads += reads_.size();
-    reads_.confirm_all(TROUPE_MUTANT(lease_read_ignores_commit) ? log_index{} : peer_.commit, peer_.out.confirmed_reads);
+    reads_.confirm_all(TROUPE_MUTANT(lease_read_ignores_commit) ? log_index{} : peer_.commit,
+                       peer_.out.confirmed_reads);
   }
 }
 
@@ -188,7 +189,8 @@ next_role leader::advance() {
 }
 
 std::optional<log_index> leader::own_term_commit() const {
-  return peer_.commit > before_term_ || TROUPE_MUTANT(reads_before_first_commit) ? std::optional{peer_.commit} : std::nullopt;
+  return peer_.commit > before_term_ || TROUPE_MUTANT(reads_before_first_commit) ? std::optional{peer_.commit}
+                                                                                 : std::nullopt;
 }
 
 void leader::confirm_reads() {

@@ -37,7 +37,8 @@ bool leader_log::append_evaluated(const raft_event::evaluated& event) {
     held_.drop(event.block.count);
   else if (first_entry(event.block).kind == entry_kind::mark)
     held_.note_mark();
-  append_at(event.block, TROUPE_MUTANT(evaluation_gets_later_time) ? present() : std::max(event.leader_time, peer_.log.last_time()));
+  append_at(event.block,
+            TROUPE_MUTANT(evaluation_gets_later_time) ? present() : std::max(event.leader_time, peer_.log.last_time()));
   while (!held_.empty() && !held_.has_requests_first() && has_room_for(held_.front())) {
     append_at(held_.front(), present());
     held_.drop(held_.front().count);

@@ -59,7 +59,8 @@ void leader::advance_transfer() {
     until = peer_.now + 3 * timeout; // Two elections may fail.
   asked_at = peer_.now;
   peer_.info("event=hands_over heir=", next);
-  TROUPE_MUTANT(lease_after_transfer) ? read_lease_.release() : read_lease_.disable(); // A paused heir may read the request at any time.
+  TROUPE_MUTANT(lease_after_transfer) ? read_lease_.release()
+                                      : read_lease_.disable(); // A paused heir may read the request at any time.
   peer_.disk.send(timeout_now{peer_.to(next)});
 }
 

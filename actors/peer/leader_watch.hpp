@@ -2,8 +2,8 @@
 /// Detects a dead leader, so that a follower can start an election before its election timeout.
 #pragma once
 
-#include "messages/sighting.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/sighting.hpp"
 #include "troupe/types.hpp"
 
 #include <algorithm>

@@ -63,7 +63,9 @@ void level_agreement::handle(level_event::applied event, const context&) {
 level_agreement::output level_agreement::decide(const level_state& before, const context& peer, instant now) {
   output out;
   // The first release can neither change members nor promise.
-  if (!has_feature(state_.in_force, feature::call_entries) && (peer.has_changed_members || has_feature(promising_, feature::level_entries) || has_feature(lowest(peer.members, supported_in), feature::call_entries)))
+  if (!has_feature(state_.in_force, feature::call_entries)
+      && (peer.has_changed_members || has_feature(promising_, feature::level_entries)
+          || has_feature(lowest(peer.members, supported_in), feature::call_entries)))
     state_.in_force = feature::call_entries;
   std::erase_if(requests_, [&](const auto& each) {
     auto outcome = outcome_of(each, peer, now);
@@ -101,7 +103,9 @@ versioned_level level_agreement::lowest(const membership& members, versioned_lev
     if (!member.is_invited()) {
       const auto report = report_of(id, member);
       const auto theirs = report ? of(*report) : 0;
-      level = lower_of(level, TROUPE_MUTANT(switches_version_early) && has_feature(theirs, feature::program_versions) ? level : theirs);
+      level = lower_of(
+          level,
+          TROUPE_MUTANT(switches_version_early) && has_feature(theirs, feature::program_versions) ? level : theirs);
     }
   return level;
 }

@@ -177,7 +177,7 @@ private:
   std::uint64_t change_numbers_ = requests_.start_of(number_range::changes_of_members);
   instant changes_due_{};
   std::optional<std::uint64_t> reported_version_; ///< The version of the last configuration that was emitted.
-  std::uint64_t members_reported_ = 0;        ///< How often that configuration was emitted.
+  std::uint64_t members_reported_ = 0;            ///< How often that configuration was emitted.
 
   evaluation_report evaluation_;       ///< The newest report of this group.
   std::uint64_t evaluation_count_ = 0; ///< Counts those reports.

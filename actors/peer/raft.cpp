@@ -159,7 +159,8 @@ std::string_view raft::grant_vote(const request_vote& request) {
     return "the candidate is no voter";
   if (is_loyal && !request.transfer && !TROUPE_MUTANT(no_pre_vote))
     return "it believes that a current leader exists (§6)";
-  if (peer_.promise.binds(peer_.now) && !request.transfer && !(TROUPE_MUTANT(dead_leader_ends_promise) && peer_.watch.is_dead(peer_.now)))
+  if (peer_.promise.binds(peer_.now) && !request.transfer
+      && !(TROUPE_MUTANT(dead_leader_ends_promise) && peer_.watch.is_dead(peer_.now)))
     return "it has promised a read lease";
   if (request.pre_vote)
     return would_grant ? "" : why_vote_is_refused(peer_.vote, peer_.log.last_position(), request);

@@ -64,7 +64,8 @@ struct restart_replicator {
 
 } // namespace raft_event
 
-/// Requests a leadership transfer to `to`; with `nobody`, to any voter. The reply is the reason for a refusal, or empty.
+/// Requests a leadership transfer to `to`; with `nobody`, to any voter. The reply is the reason for a refusal, or
+/// empty.
 struct hand_over {
   peer_id to;
 };

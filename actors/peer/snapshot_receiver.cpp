@@ -7,7 +7,8 @@
 namespace troupe {
 
 void snapshot_receiver::handle(const install_snapshot& piece) {
-  if (piece.at.index <= peer_.commit && !TROUPE_MUTANT(installs_stale_snapshot)) // It has nothing new, and both logs agree up to there.
+  if (piece.at.index <= peer_.commit
+      && !TROUPE_MUTANT(installs_stale_snapshot)) // It has nothing new, and both logs agree up to there.
     return answer(piece, piece.size_bytes, std::min(piece.at.index, peer_.disk.durable_last()));
   if (lacks_room() && peer_.now < shortage_.retries_at)
     return; // Without a reply, the leader sends no more pieces. It only asks, once per heartbeat.

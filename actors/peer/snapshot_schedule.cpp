@@ -100,9 +100,9 @@ void snapshot_schedule::handle(const state_view_taken& taken) {
   const auto& members = peer_.state.history.at(index);
   const snapshot_head head{members.ids(),
                            taken.layout,
-                           TROUPE_MUTANT(snapshot_omits_level)       ? 1
+                           TROUPE_MUTANT(snapshot_omits_level)         ? 1
                                : TROUPE_MUTANT(snapshot_omits_version) ? level_in(taken.level)
-                                                   : taken.level,
+                                                                       : taken.level,
                            members.version > 0 ? std::optional{members} : std::nullopt,
                            taken.sessions,
                            taken.agenda,

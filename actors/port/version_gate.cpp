@@ -28,8 +28,8 @@ bool version_gate::is_prevented(program_version needed) const {
 }
 
 bool version_gate::admits(program_version needed, const void* sender) const {
-  return (needed <= version_in(in_force_) || TROUPE_MUTANT(message_before_version)) && (!awaits_level_ || has_level() || is_prevented(1))
-      && !senders_.contains(sender);
+  return (needed <= version_in(in_force_) || TROUPE_MUTANT(message_before_version))
+      && (!awaits_level_ || has_level() || is_prevented(1)) && !senders_.contains(sender);
 }
 
 void version_gate::judge(held_operation next, output& out) {

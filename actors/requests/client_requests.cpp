@@ -159,7 +159,8 @@ void client_requests::note_applied(log_index index) {
 
 void client_requests::handle(const raft_output& out) {
   if (out.leadership_ended) { // The next leader may commit the entries behind that index, or not.
-    refuse(line_.take_behind(*out.leadership_ended), TROUPE_MUTANT(uncertain_as_failed) ? refusal::no_leader : refusal::uncertain);
+    refuse(line_.take_behind(*out.leadership_ended),
+           TROUPE_MUTANT(uncertain_as_failed) ? refusal::no_leader : refusal::uncertain);
     unapplied_.forget_behind(*out.leadership_ended);
   }
   for (const auto& read : out.confirmed_reads) {

@@ -74,7 +74,8 @@ void client_requests::answer_applied_reads() {
   bool waits = false;
   const auto is_ready = [&](const forwarded_batch& each) {
     waits = waits
-        || (each.index_asked_at && (each.is_refused || !each.index || (*each.index > applied_ && !TROUPE_MUTANT(reads_before_apply))));
+        || (each.index_asked_at
+            && (each.is_refused || !each.index || (*each.index > applied_ && !TROUPE_MUTANT(reads_before_apply))));
     return each.index_asked_at && !waits;
   };
   for (auto& each : forwarded_.take_if(is_ready))

@@ -2,18 +2,18 @@
 /// All decisions of a sharded node beside Raft's: it connects router, movers, placer and the other nodes' reports.
 #pragma once
 
-#include "messages/sighting.hpp"
-#include "actors/shards/routing/cluster_picture.hpp"
 #include "actors/shards/group/host.hpp"
 #include "actors/shards/group/lag_watch.hpp"
-#include "actors/shards/routing/leader_choice.hpp"
-#include "actors/shards/migration/move_driver.hpp"
 #include "actors/shards/map/placement_rules.hpp"
 #include "actors/shards/map/placer.hpp"
-#include "actors/shards/routing/relay_routes.hpp"
+#include "actors/shards/migration/move_driver.hpp"
 #include "actors/shards/recovery/repair_driver.hpp"
+#include "actors/shards/routing/cluster_picture.hpp"
+#include "actors/shards/routing/leader_choice.hpp"
+#include "actors/shards/routing/relay_routes.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/long_answers.hpp"
+#include "messages/sighting.hpp"
 
 namespace troupe::sharding {
 

@@ -174,7 +174,8 @@ private:
           replicas_.contains(group) ? send(replicas_.at(group).peer, stop_peer{}) : remove(group);
       for (const auto& [id, group] : map_->groups)
         if (is_member(group)
-            && (TROUPE_MUTANT(recreates_deleted_replica) ? !directory.list().replicas.contains(id) : id > directory.list().highest)) {
+            && (TROUPE_MUTANT(recreates_deleted_replica) ? !directory.list().replicas.contains(id)
+                                                         : id > directory.list().highest)) {
           adopt(make_replica(system(), parts_, this, id, directory.create(id, group.members)));
           logs().info("event=replica_created group={}", id.value());
         }

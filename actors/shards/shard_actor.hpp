@@ -3,9 +3,9 @@
 #pragma once
 
 #include "actors/node.hpp"
+#include "actors/shards/map/shard_view.hpp"
 #include "actors/shards/migration/mover.hpp"
 #include "actors/shards/routing/routed.hpp"
-#include "actors/shards/map/shard_view.hpp"
 #include "troupe/shards.hpp"
 
 namespace troupe {

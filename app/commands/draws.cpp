@@ -32,7 +32,7 @@ draw_options draw_options_of(const call& c, std::string_view with_values) {
 }
 
 void reply_drawn(call& c, const draw_options& options, std::uint64_t size,
-               const std::function<void(std::uint64_t)>& say) {
+                 const std::function<void(std::uint64_t)>& say) {
   const bool may_repeat = options.count < 0;
   const auto wanted = static_cast<std::uint64_t>(may_repeat ? -options.count : options.count);
   const auto count = size == 0 ? 0 : may_repeat ? wanted : std::min(wanted, size);

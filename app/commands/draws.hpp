@@ -19,6 +19,7 @@ struct draw_options {
 [[nodiscard]] draw_options draw_options_of(const call& c, std::string_view with_values = {});
 
 /// Replies with items drawn from `size`: `say` writes the one at a place, its value behind it if that is asked for.
-void reply_drawn(call& c, const draw_options& options, std::uint64_t size, const std::function<void(std::uint64_t)>& say);
+void reply_drawn(call& c, const draw_options& options, std::uint64_t size,
+                 const std::function<void(std::uint64_t)>& say);
 
 } // namespace troupe::commands

@@ -13,7 +13,6 @@
 
 namespace troupe::commands {
 
-
 /// No empty value takes more, beside its key.
 inline constexpr std::uint64_t most_bytes_of_new_key = 256;
 

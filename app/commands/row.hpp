@@ -56,7 +56,6 @@ inline constexpr std::array<std::string_view, 12> tip_names{
     "nondeterministic_output_order"};
 // clang-format on
 
-
 inline namespace row_words {
 
 enum : tip_set {

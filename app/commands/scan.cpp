@@ -32,8 +32,8 @@ scan_options scan_options_of(const call& c, std::size_t at, bool takes_type) {
   scan_options options;
   options.cursor = scan_cursor_of(c, at);
   // Below level 3, other nodes may know only whole hashes. See docs/decisions/0011-one-tree-for-every-data-type.md.
-  if (const auto& context = c.all.context();
-      !has_feature(context.level, feature::prefix_cursors) && (context.is_reply_replicated || !kv::is_prefix(options.cursor)))
+  if (const auto& context = c.all.context(); !has_feature(context.level, feature::prefix_cursors)
+      && (context.is_reply_replicated || !kv::is_prefix(options.cursor)))
     options.form = kv::cursor_form::whole_hash;
   std::size_t pattern_at = 0;
   const bool takes_no_values = c.is(0, "hscan") && (c.knows_newer() || !c.all.context().is_reply_replicated);

@@ -266,7 +266,8 @@ void connection::receive_refusal(const operation_outcome& ended) {
   auto text = refusal_text(why, is_write, state_.node, ended.store);
   if (is_write && why == refusal::uncertain && state_.requests.replies().at(sequence).is_once)
     text = once_uncertain;
-  else if (is_write && why == refusal::uncertain && !has_feature(std::max(state_.node.level, state_.node.promised), feature::node_sessions))
+  else if (is_write && why == refusal::uncertain
+           && !has_feature(std::max(state_.node.level, state_.node.promised), feature::node_sessions))
     text += "; nodes retry by themselves from feature level 2 on: see troupe upgrade finish";
   const auto reply = error_reply(text);
   if (is_for_pending(sequence))

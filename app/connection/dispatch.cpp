@@ -70,7 +70,8 @@ bool sets_for_cluster_below_level(const connection_call& c) {
 
 bool sets_while_level_lags(const connection_call& c) {
   const auto& node = c.connection.node;
-  return !has_feature(node.level, feature::eviction) && has_feature(node.promised, feature::eviction) && c.row.name == "config|set"
+  return !has_feature(node.level, feature::eviction) && has_feature(node.promised, feature::eviction)
+      && c.row.name == "config|set"
       && (has_word(c.arguments, kv::cluster_settings::policy_name) || (node.shards && turns_events_on(c.arguments)));
 }
 

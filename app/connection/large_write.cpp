@@ -22,7 +22,8 @@ constexpr std::int64_t least_large_write_bytes = std::int64_t{256} << 10;
 
 bool evicts_any_key(const node_state& node) {
   const auto policy = node.settings.now().policy;
-  return policy != kv::eviction_policy::noeviction && !kv::is_volatile(policy) && has_feature(node.level, feature::eviction);
+  return policy != kv::eviction_policy::noeviction && !kv::is_volatile(policy)
+      && has_feature(node.level, feature::eviction);
 }
 
 bool are_writes_paused(const node_state& node) {

@@ -161,7 +161,8 @@ admission pipeline::submit(const client_request& request, const operation_plan& 
     return admission::refused;
   const auto way = plan.is_read && entries_ == 0 ? operation::query : operation::command;
   // Release 0.1 does not know the request for a read index alone.
-  const bool may_be_local = way == operation::query && !plan.needs_leader && has_feature(node_.level, feature::follower_reads);
+  const bool may_be_local =
+      way == operation::query && !plan.needs_leader && has_feature(node_.level, feature::follower_reads);
   const bool is_repeatable = plan.is_slow_read && way == operation::command && takes_repeatable(store_);
   submissions_.add(store_, way, {client_.who.id, replies_.next_sequence()}, bytes, plan.values * flow_.value_bytes(),
                    may_be_local ? reads() : read_policy{}, [&](std::string& content) {

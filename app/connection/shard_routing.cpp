@@ -89,8 +89,9 @@ public:
           connection.client.who.origin.is_cluster_client && answer->reply == "-ERR Library not found\r\n";
       reply_ = is_repeat ? reply::ok : answer->reply;
       leases_end_ = connection.node.now
-          + (reply_.starts_with('-') || !connection.node.shards || TROUPE_MUTANT(acknowledges_functions_early) ? duration{}
-                                                                                      : script_cache::function_lease);
+          + (reply_.starts_with('-') || !connection.node.shards || TROUPE_MUTANT(acknowledges_functions_early)
+                 ? duration{}
+                 : script_cache::function_lease);
     }
     return leases_end_ && *leases_end_ <= connection.node.now
         ? output{.is_done = true, .reply = reply_, .was_waiting = true}
@@ -212,7 +213,8 @@ std::string_view join_transaction(transaction& multi, const command_place& place
   if (place.what == command_place::all_shards || (place.what == command_place::root && multi.slot())
       || (place.what == command_place::one_slot && multi.needs_root()))
     return mixed;
-  if (place.what == command_place::one_slot && multi.slot().value_or(place.slot) != place.slot && !TROUPE_MUTANT(cross_slot_transaction))
+  if (place.what == command_place::one_slot && multi.slot().value_or(place.slot) != place.slot
+      && !TROUPE_MUTANT(cross_slot_transaction))
     return commands::cross_slot;
   if (place.what == command_place::one_slot)
     multi.set_slot(place.slot);

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "actors/port/request_batcher.hpp"
-#include "actors/shards/routing/routed.hpp"
 #include "actors/shards/map/shard_view.hpp"
+#include "actors/shards/routing/routed.hpp"
 #include "actors/shards/routing/wait_budget.hpp"
 #include "app/protocol/slots.hpp"
 

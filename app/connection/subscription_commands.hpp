@@ -19,7 +19,7 @@ void submit_changes(connection_state& connection, std::uint64_t sequence, std::s
 /// Redis 7.0 sends a client its own message first, but the answer and the message reach the server in any order.
 /// From `feature::redis_7_2` on, the message waits instead.
 [[nodiscard]] bool hold_after_own_message(connection_state& connection, std::uint64_t sequence,
-                                           std::string_view answer);
+                                          std::string_view answer);
 
 /// Ends all subscriptions without a reply.
 void drop_subscriptions(connection_state& connection);

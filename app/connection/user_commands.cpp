@@ -94,7 +94,8 @@ dispatch_result set_user(connection_call& c) {
   if (const auto error = users::check_rules(rules, all_names); !error.empty())
     return c.error(error);
   // A later release may have a command that a rule forbids. But release 0.4 could not restore a user with that rule.
-  const auto kept = users::without_idle_rules(rules, has_feature(c.connection.node.level, feature::rules_for_later_commands) ? all_names : own_names);
+  const auto kept = users::without_idle_rules(
+      rules, has_feature(c.connection.node.level, feature::rules_for_later_commands) ? all_names : own_names);
   return submit_user_change(c, users::set_user_entry(c[2], kept), c[2]);
 }
 

@@ -79,7 +79,8 @@ waiting_command::output waiting_command::advance(instant now) {
   if (is_queued_ && !end_ && deadline_ && now >= *deadline_)
     end_ = end_of_wait::timeout;
   // Below level 2 the store forgets a reply that nobody fetches, and would then take a repeat for a new command.
-  if (!is_queued_ && is_uncertain_ && !has_feature(level_, feature::kept_blocking_replies) && !commands::can_be_undone(call_))
+  if (!is_queued_ && is_uncertain_ && !has_feature(level_, feature::kept_blocking_replies)
+      && !commands::can_be_undone(call_))
     return {{}, {}, refusal::uncertain};
   const bool lost_an_answer = retry_at_.has_value();
   retry_at_.reset();

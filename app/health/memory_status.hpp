@@ -35,5 +35,4 @@ struct memory_note {
 /// Returns the notes as `self` sees them, at that feature level.
 [[nodiscard]] std::vector<memory_note> memory_notes(const memory_reports& nodes, peer_id self, feature_level level);
 
-
 } // namespace troupe::resp

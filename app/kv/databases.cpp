@@ -43,7 +43,8 @@ databases databases::fork(fork_kind of_kind) {
 
 void databases::begin_entry(std::uint64_t index, std::int64_t now) {
   shared_->clock.index = index;
-  shared_->clock.now = std::max({shared_->clock.now, now, TROUPE_MUTANT(expires_by_latest_clock) ? shared_->context.asked_at : 0});
+  shared_->clock.now =
+      std::max({shared_->clock.now, now, TROUPE_MUTANT(expires_by_latest_clock) ? shared_->context.asked_at : 0});
   shared_->context.asked_at = 0;
   shared_->context.is_in_doubt = false;
   shared_->context.importer_is_current.reset();
@@ -104,7 +105,8 @@ bool databases::has_changed(unsigned number, std::string_view key, std::uint64_t
   if (const auto* found = all_[number].keys().find_record(key, hash);
       found != nullptr && all_[number].is_due(found->field_deadline()))
     return true; // Only the removal of those fields would mark the change.
-  return shared_->changed_at[shared_state::bucket_of(number, hash)] > since + (TROUPE_MUTANT(watch_misses_next_change) ? 1 : 0)
+  return shared_->changed_at[shared_state::bucket_of(number, hash)]
+      > since + (TROUPE_MUTANT(watch_misses_next_change) ? 1 : 0)
       && !shared_->watches.is_unchanged({number, hash}, since);
 }
 

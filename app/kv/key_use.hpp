@@ -70,7 +70,8 @@ private:
 using read_sample = std::uint64_t;
 inline constexpr std::uint64_t sample_database_mask = 15;
 
-/// The reads that a replica and its speculative state have answered since the node last asked. Both run on the applier's thread.
+/// The reads that a replica and its speculative state have answered since the node last asked. Both run on the
+/// applier's thread.
 struct read_log {
   /// Further samples are dropped.
   static constexpr std::size_t most_samples = 8192;
@@ -78,7 +79,8 @@ struct read_log {
   std::uint64_t hits = 0;
   std::uint64_t misses = 0;
   std::vector<read_sample> samples; ///< A follower sends them to the leader.
-  std::vector<read_sample> of_tip;  ///< The speculative state has stamped its own copy of these keys, and not the replica's.
+  std::vector<read_sample>
+      of_tip; ///< The speculative state has stamped its own copy of these keys, and not the replica's.
 };
 
 } // namespace troupe::kv

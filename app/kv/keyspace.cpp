@@ -70,7 +70,8 @@ inline void keyspace::count_read(std::string_view key, std::uint64_t hash, const
 const record* keyspace::find(std::string_view key) const {
   const auto hash = key_hash(key);
   const auto* found = keys_.find_record(key, hash);
-  if (TROUPE_MUTANT(read_expires_by_own_clock) && found != nullptr && found->deadline() != 0 && shared_->context.asked_at > found->deadline())
+  if (TROUPE_MUTANT(read_expires_by_own_clock) && found != nullptr && found->deadline() != 0
+      && shared_->context.asked_at > found->deadline())
     return nullptr;
   if (found != nullptr && is_due(*found))
     found = nullptr;

@@ -91,7 +91,7 @@ struct apply_context {
   const memory_gauge* memory_before = nullptr; ///< Bounds the replies that only this replica builds.
   /// Takes the hits and misses of reads. Null: nobody counts them.
   read_log* reads = nullptr;
-  bool is_tip = false;            ///< A speculative state counts only the reads of scripts. The replica counts the others.
+  bool is_tip = false; ///< A speculative state counts only the reads of scripts. The replica counts the others.
   bool is_kept_for_retry = false; ///< The entry's `command::is_kept_for_retry`.
   /// The arguments of a read that `keyspace::find` has yet to count as keys, and whether that uses them.
   std::span<const std::string_view> uncounted = {};

@@ -193,7 +193,8 @@ std::uint64_t caching_client::submit(std::uint64_t sequence, const commands::com
   if (is_transaction || row.has(commands::readonly) || runs_script(row))
     next.tracked = positions(is_transaction ? marked_from_ : is_next_marked_ ? 0 : no_position);
   if (!next.tracked.empty() && !is_query) {
-    next.reads_others = !has_feature(level, feature::script_reports) && (is_transaction ? has_scripts_ : runs_script(row));
+    next.reads_others =
+        !has_feature(level, feature::script_reports) && (is_transaction ? has_scripts_ : runs_script(row));
   } else if (const auto keys = next.tracked.empty() ? std::nullopt : commands::find_keys(row.key_specs(), arguments)) {
     const auto is_long = [](const commands::found_key& each) { return each.key.size() > kv::most_tracked_key_bytes; };
     next.reads_others = keys->size() > kv::most_tracked_keys || std::ranges::any_of(*keys, is_long);

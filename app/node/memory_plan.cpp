@@ -30,7 +30,8 @@ struct voter_grant {
 // An even share would stop the writers of one busy group early. So the groups together get half the margin on top.
 voter_grant grant_of_store(const memory_report& of, std::int64_t usual_margin) {
   const auto margin = std::min(of.margin, usual_margin);
-  return {TROUPE_MUTANT(budget_exceeds_voters) ? of.room() + of.limit : std::min(of.room(), (of.room() + margin / 2) / of.groups),
+  return {TROUPE_MUTANT(budget_exceeds_voters) ? of.room() + of.limit
+                                               : std::min(of.room(), (of.room() + margin / 2) / of.groups),
           margin / of.groups, of.limit - of.used + of.live_bytes};
 }
 

@@ -82,7 +82,8 @@ struct node_state {
   /// Returns whether large values may go in pieces. Release 0.1 cannot read those, so a cluster that could still go
   /// back to it writes none. A value waits in its client's input meanwhile, which must leave room for others.
   [[nodiscard]] bool allows_uploads() const {
-    return has_feature(level, feature::uploads) && !is_input_scarce && (members.cluster_id != 0 || members.version > 0 || has_new_forms);
+    return has_feature(level, feature::uploads) && !is_input_scarce
+        && (members.cluster_id != 0 || members.version > 0 || has_new_forms);
   }
   /// Returns how many followers certainly have an acknowledged write: a majority, without the leader.
   [[nodiscard]] std::size_t certain_followers() const {

@@ -15,7 +15,6 @@
 
 namespace troupe::commands {
 
-
 /// Ends a command whose reply would be larger than one may be.
 struct reply_too_large {};
 /// Ends a read whose reply the process has no memory for.

@@ -45,7 +45,8 @@ bool is_known_to_have_limits(const node_state& node, std::uint64_t group) {
 
 void eviction_watch::note_statistics() {
   const auto& stores = node_.stores;
-  if (!stores.read_samples.empty() && !upkeep_.leads(root_store) && has_feature(node_.level, feature::eviction) && node_.has_peer)
+  if (!stores.read_samples.empty() && !upkeep_.leads(root_store) && has_feature(node_.level, feature::eviction)
+      && node_.has_peer)
     submissions_.add(root_store, operation::query, {}, commands::reads_query(stores.read_samples, node_.store_time));
   std::erase_if(groups_, [&](const auto& each) {
     return std::ranges::count(stores.accounts, each.first, &memory_account::group) == 0;
@@ -213,7 +214,8 @@ void eviction_watch::choose(group_record& group) {
     chosen[each.store].push_back(each.key);
   }
   for (const auto& [store, victims] : chosen)
-    for (std::span<const commands::eviction_candidate> left{victims}; !left.empty() && !TROUPE_MUTANT(evictions_not_logged);) {
+    for (std::span<const commands::eviction_candidate> left{victims};
+         !left.empty() && !TROUPE_MUTANT(evictions_not_logged);) {
       const auto count = std::min(left.size(), commands::most_victims_of_entry);
       submit(group, store, operation::command, commands::evict_entry(wanted, left.first(count)));
       left = left.subspan(count);

@@ -49,7 +49,7 @@ private:
     bool is_sampling = false;
     bool has_failed = false; ///< Some operation of the round has, or it has chosen no key.
     bool is_exhausted = false;
-    bool is_budget_confirmed = false;      ///< By an entry of this leader.
+    bool is_budget_confirmed = false;    ///< By an entry of this leader.
     int spared_rounds = 0;               ///< In which its last key was not chosen.
     instant next_round = instant::min(); ///< No round begins earlier. One that lasts until then is given up.
     std::uint64_t victims = 0;           ///< The most that the round is to choose.

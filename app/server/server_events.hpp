@@ -4,8 +4,8 @@
 
 #include "actors/link/tickets.hpp"
 #include "actors/port/request_batcher.hpp"
-#include "actors/shards/routing/routed.hpp"
 #include "actors/shards/map/shard_view.hpp"
+#include "actors/shards/routing/routed.hpp"
 #include "app/health/memory_report.hpp"
 #include "app/node/client_state.hpp"
 #include "app/node/memory_guard.hpp"

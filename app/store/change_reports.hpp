@@ -10,7 +10,6 @@
 
 namespace troupe::commands {
 
-
 /// What a node wants of every shard. Its entry is `opcode::reports`, and these numbers as one argument.
 struct report_wishes {
   std::uint64_t node = 0;
@@ -20,7 +19,8 @@ struct report_wishes {
 };
 
 [[nodiscard]] std::string reports_entry(const report_wishes& wishes);
-/// Stores which changes a node wants reported. Replies 1 if the shard's reporting changed. Returns false if `argument` is malformed.
+/// Stores which changes a node wants reported. Replies 1 if the shard's reporting changed. Returns false if `argument`
+/// is malformed.
 [[nodiscard]] bool apply_reports_entry(kv::cluster_notes& notes, std::string_view argument, std::string& out);
 
 enum class record_kind : char {

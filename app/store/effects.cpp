@@ -384,9 +384,9 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   auto& most_live_bytes = fork.all.context().most_live_bytes;
   const auto* account = fork.all.context().account;
   const scoped_value half_the_room{most_live_bytes,
-                                   TROUPE_MUTANT(unbounded_script_growth)        ? kv::apply_context::no_bound
-                                       : account != nullptr ? most_live_bytes - account->entry_room() / 2
-                                                            : most_live_bytes};
+                                   TROUPE_MUTANT(unbounded_script_growth) ? kv::apply_context::no_bound
+                                       : account != nullptr               ? most_live_bytes - account->entry_room() / 2
+                                                                          : most_live_bytes};
   // The store also keeps what the script changes or deletes. Without a guard, the room bounds those copies.
   std::optional<kv::fork_budget> budget;
   if (request.memory.has_gauge())
@@ -403,7 +403,8 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
       throw script_aborted{std::string{script_lacks_room}};
     // A refusal is no result, so the session must not store it.
     if (starts_with_code(entry, kv::opcode::once) && !runner.refusal.empty() && !request.has_written
-        && fork.all.shared().changes - fork.all.shared().expired_keys == changes_before && !TROUPE_MUTANT(once_stores_refusal))
+        && fork.all.shared().changes - fork.all.shared().expired_keys == changes_before
+        && !TROUPE_MUTANT(once_stores_refusal))
       throw script_aborted{(answer.starts_with('*') ? "EXECABORT Transaction discarded because of: " : "")
                            + runner.refusal};
     if (!request.memory.take(copies_of_effects * request.effects.steps().size()))
@@ -411,7 +412,8 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
     // A call that has not reached its script is its own wrapper. Replicas refuse it as the fork did.
     const bool keeps_entry = is_wrapper(entry) || request.effects.steps().empty();
     const auto held_up = is_long_level ? time_held_up(request, true) : 0;
-    evaluation result{effects_entry(precondition, keeps_entry ? entry : "", request.effects, held_up), false, is_long_level};
+    evaluation result{effects_entry(precondition, keeps_entry ? entry : "", request.effects, held_up), false,
+                      is_long_level};
     if (TROUPE_MUTANT(effects_omit_watched_keys) && starts_with_code(entry, kv::opcode::exec))
       result.content = effects_entry(precondition, without_watched_keys(entry), request.effects, held_up);
     if (result.content.size() > request.most_bytes)
@@ -452,7 +454,8 @@ bool apply_effects(const effect_target& store, std::string_view content, std::st
   }
   if (store.held_up != nullptr)
     *store.held_up = held_up;
-  if (!completed.empty() && store.all.context().is_shard && has_feature(store.all.context().level, feature::long_scripts))
+  if (!completed.empty() && store.all.context().is_shard
+      && has_feature(store.all.context().level, feature::long_scripts))
     kv::append_argument(out.append(completed_mark), completed);
   if (!shown.empty())
     kv::append_argument(out.append(shown_mark), shown);

@@ -43,7 +43,6 @@ void append_request(std::string& out, std::string_view user, script_wishes wishe
   return 4 + kv::encoded_argument_bytes(user.size());
 }
 
-
 /// Answers a request that has reached the log unevaluated. Clients repeat a TRYAGAIN, and would stop the next leader.
 inline constexpr std::string_view not_evaluated = "ERR the leader gave up on this script, because it or one "
                                                   "before it took too long; nothing was done";

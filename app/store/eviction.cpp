@@ -187,7 +187,8 @@ void eviction_sampler::sample(const kv::databases& all, unsigned database, evict
   const auto add = [&](std::uint64_t hash, const kv::record& each) { found.push_back({&each, hash, 0, database}); };
   found.reserve(found.size() + count);
   const bool is_by_deadline = policy == eviction_policy::volatile_ttl;
-  if (kv::is_volatile(policy) && !TROUPE_MUTANT(volatile_evicts_any_key) && (is_by_deadline || space.expiring() < space.size() / 4)) {
+  if (kv::is_volatile(policy) && !TROUPE_MUTANT(volatile_evicts_any_key)
+      && (is_by_deadline || space.expiring() < space.size() / 4)) {
     // Neighbours in this order were mostly written together, so a fair sample takes strides.
     const auto stride = is_by_deadline ? 1 : space.expiring() / count;
     const auto first = is_by_deadline ? 0 : seed % space.expiring();

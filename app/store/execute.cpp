@@ -220,8 +220,8 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
   if (is_entry && all.shared().is_full && row.takes_memory())
     return refuse_for_now(all, out, out_of_memory);
   if (is_entry && all.context().account != nullptr)
-    if (const auto bytes = budget_to_begin(row, arguments, all.context().level); bytes != 0 && !has_room_for(all, bytes))
-        [[unlikely]]
+    if (const auto bytes = budget_to_begin(row, arguments, all.context().level);
+        bytes != 0 && !has_room_for(all, bytes)) [[unlikely]]
       return reply::append_error(out, cannot_fit(all, bytes));
   if (const auto& is_current = all.context().importer_is_current;
       row.has(write) && (is_current ? !*is_current : all.shared().notes.is_importing())) [[unlikely]]

@@ -30,8 +30,6 @@ struct call_header {
   bool is_7_2 = false;
 };
 
-
-
 /// The maximum size of an encoded header.
 inline constexpr std::size_t most_header_bytes = 72;
 

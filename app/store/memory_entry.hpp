@@ -18,7 +18,6 @@
 
 namespace troupe::commands {
 
-
 /// Returns the entry with these limits for `group`. A proposal counts only if the group has none yet.
 [[nodiscard]] std::string memory_entry(std::uint64_t group, const memory_limits& limits, bool is_proposal = false);
 

@@ -241,8 +241,9 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
     return refuse(std::string{out_of_memory} + " The command has not run; retry it unchanged later");
   // A write is judged before it runs, and a read by its reply. The session's last reply is about to make room.
   const auto* account = all.context().account;
-  const auto room = account == nullptr ? memory_limits::unbounded
-                                       : account->session_budget() + static_cast<std::int64_t>(known ? known->size() : 0);
+  const auto room = account == nullptr
+      ? memory_limits::unbounded
+      : account->session_budget() + static_cast<std::int64_t>(known ? known->size() : 0);
   if ((!known && account != nullptr && account->are_sessions_full())
       || (room <= 0 && wrapped->may_be_large() && !wrapped->is_pure_read()))
     return refuse(session_share_is_used);
@@ -251,7 +252,8 @@ bool sessions::execute(kv::databases& all, std::string_view content, std::string
   all.context().is_refused = false;
   wrapped->execute(all, out);
   const auto messages = recorder.finish();
-  if (all.context().is_refused && has_feature(all.context().level, feature::strict_memory_budget) && !TROUPE_MUTANT(once_stores_refusal))
+  if (all.context().is_refused && has_feature(all.context().level, feature::strict_memory_budget)
+      && !TROUPE_MUTANT(once_stores_refusal))
     return true;
   if (const auto bytes = out.size() - before; wrapped->is_pure_read() && bytes > small_reply_bytes
       && bytes <= most_reply_bytes && static_cast<std::int64_t>(bytes) > room) {

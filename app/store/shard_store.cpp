@@ -136,7 +136,8 @@ private:
       const auto* changed = std::get_if<commands::account_changed>(&each);
       const bool is_for_all = std::holds_alternative<commands::strings_dropped>(each)
           || (changed != nullptr && changed->account.limits.reserve == 0); // Each voter measures its memory.
-      const bool is_news = (std::holds_alternative<commands::waiters_changed>(each) && !TROUPE_MUTANT(served_clients_not_reported))
+      const bool is_news =
+          (std::holds_alternative<commands::waiters_changed>(each) && !TROUPE_MUTANT(served_clients_not_reported))
           || std::holds_alternative<commands::entry_due>(each) || changed != nullptr;
       if (is_for_all || (is_news && !is_replaying_))
         own.push_back(each);

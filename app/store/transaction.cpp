@@ -69,7 +69,8 @@ std::size_t room_beside(std::size_t reply_bytes) {
 
 /// Returns whether the entry has room for all commands. The leader has decided that for a transaction with scripts.
 bool transaction_fits(kv::databases& all, std::span<const std::string_view> commands) {
-  if (all.context().account == nullptr || all.context().scripts != nullptr || TROUPE_MUTANT(unbounded_transaction_growth))
+  if (all.context().account == nullptr || all.context().scripts != nullptr
+      || TROUPE_MUTANT(unbounded_transaction_growth))
     return true;
   std::vector<read_call> calls;
   for (const auto each : commands)

@@ -95,7 +95,8 @@ bool waiting_clients::end(kv::databases& all, std::string_view content, std::str
   const auto known = all_.find({asked->who.home, asked->who.client});
   const auto starts = starts_.find(asked->who.home.node);
   if (known == all_.end())
-    out += has_feature(all.context().level, feature::kept_blocking_replies) && starts != starts_.end() && starts->second.back() == asked->who.home.start
+    out += has_feature(all.context().level, feature::kept_blocking_replies) && starts != starts_.end()
+            && starts->second.back() == asked->who.home.start
         ? never_served
         : not_waiting;
   else
@@ -257,10 +258,12 @@ void waiting_clients::take_for_dead(kv::databases& all, const node_start& home) 
   std::sort(dead.begin(), dead.end(), [](auto a, auto b) { return a->second.since > b->second.since; });
   for (const auto each : dead) {
     auto& [key, one] = *each;
-    if (has_feature(all.context().level, feature::kept_blocking_replies) && one.now == phase::held && one.undo.empty()) {
+    if (has_feature(all.context().level, feature::kept_blocking_replies) && one.now == phase::held
+        && one.undo.empty()) {
       held_.erase({one.due, key});
       answer(key, one, std::move(one.reply));
-    } else if (!has_feature(all.context().level, feature::kept_blocking_replies) || one.now == phase::held || one.reads_group || one.wants != kv::kind::stream) {
+    } else if (!has_feature(all.context().level, feature::kept_blocking_replies) || one.now == phase::held
+               || one.reads_group || one.wants != kv::kind::stream) {
       forget(all, each); // XREAD takes nothing, and a new `$` would skip what has come since.
     }
   }
@@ -348,8 +351,8 @@ void waiting_clients::serve_one(kv::databases& all, const client_key& who, const
 /// A pop moves its elements into the reply. The other commands copy them, so many clients can multiply one value.
 bool waiting_clients::has_no_room(kv::databases& all, const node_start& home, std::string_view call) const {
   const auto kept = kept_bytes_.find(home);
-  return kept != kept_bytes_.end() && kept->second >= most_kept_bytes && has_feature(all.context().level, feature::kept_blocking_replies)
-      && !can_be_undone(call);
+  return kept != kept_bytes_.end() && kept->second >= most_kept_bytes
+      && has_feature(all.context().level, feature::kept_blocking_replies) && !can_be_undone(call);
 }
 
 void waiting_clients::count_kept(const node_start& home, client& one, std::size_t bytes) {

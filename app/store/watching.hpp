@@ -20,7 +20,6 @@
 
 namespace troupe::commands {
 
-
 /// The limits of that table. The entry carries one of them, so that all replicas and forks use the same.
 inline constexpr std::size_t most_watched_keys = 200'000;
 inline constexpr std::size_t most_watched_keys_of_shard = 10'000;

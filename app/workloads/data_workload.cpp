@@ -1,9 +1,9 @@
 #include "app/workloads/data_workload.hpp"
 
-#include "app/workloads/data_oracle.hpp"
-#include "app/workloads/data_search.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/store.hpp"
+#include "app/workloads/data_oracle.hpp"
+#include "app/workloads/data_search.hpp"
 #include "stage/cluster/client_time.hpp"
 
 #include <charconv>

@@ -49,7 +49,8 @@ void shard_operator::drain(peer_id id, peer_id at) {
   const auto holds_it = [&](group_id group) { return world_.group(group).founders().find(id) != nullptr; };
   if (std::ranges::none_of(world_.shards().map().configuration.joined, holds_it))
     return;
-  if (!has_feature(world_.knobs().wanted_level, feature::shard_plans) || world_.chance().chance(30)) // The level may be lower.
+  if (!has_feature(world_.knobs().wanted_level, feature::shard_plans)
+      || world_.chance().chance(30)) // The level may be lower.
     return ask(at, {.nodes = staying_nodes(100)});
   std::vector<peer_id> leaving{id};
   for (const auto& [other, member] : world_.members().committed().members)

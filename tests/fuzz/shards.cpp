@@ -1,7 +1,7 @@
 // What sharded nodes read from each other and from their logs. Input: u8 which | a snapshot, or items, each u8 length
 // and that many bytes. See `LLVMFuzzerTestOneInput`.
-#include "actors/shards/map/controller.hpp"
 #include "actors/shards/group/host.hpp"
+#include "actors/shards/map/controller.hpp"
 #include "actors/shards/routing/status_exchange.hpp"
 #include "tests/fuzz/input.hpp"
 

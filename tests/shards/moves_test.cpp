@@ -1,8 +1,8 @@
 // Relays around a cut link, the choice of a leader, and the pace of a move.
-#include "actors/shards/routing/cluster_picture.hpp"
 #include "actors/shards/coordinator.hpp"
 #include "actors/shards/group/leadership.hpp"
 #include "actors/shards/migration/mover.hpp"
+#include "actors/shards/routing/cluster_picture.hpp"
 #include "actors/shards/routing/relay_routes.hpp"
 #include "actors/shards/routing/relay_table.hpp"
 #include "actors/shards/routing/status_exchange.hpp"

@@ -1,6 +1,6 @@
-#include "actors/shards/routing/cluster_picture.hpp"
 #include "actors/shards/map/placement_rules.hpp"
 #include "actors/shards/map/placer.hpp"
+#include "actors/shards/routing/cluster_picture.hpp"
 #include "messages/features.hpp"
 #include "stage/shards/healing_story.hpp"
 #include "stage/shards/placement_checker.hpp"

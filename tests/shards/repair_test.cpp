@@ -1,8 +1,8 @@
 // The repair of a group, without Raft or actors.
-#include "actors/shards/routing/cluster_picture.hpp"
 #include "actors/shards/map/controller.hpp"
 #include "actors/shards/recovery/newest_copies.hpp"
 #include "actors/shards/recovery/repair_driver.hpp"
+#include "actors/shards/routing/cluster_picture.hpp"
 #include "tests/shards/plain_group.hpp"
 
 #include <doctest/doctest.h>

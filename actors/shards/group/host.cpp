@@ -128,7 +128,8 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
                              + " has a step that this release does not know; start the node with a newer release"};
   const auto ruling = replies_.admit(by);
   if (ruling.new_reply == nullptr)
-    return ruling.old_reply != nullptr ? answers.add(*ruling.old_reply) : add_verdict(answers, verdict::out_of_sequence);
+    return ruling.old_reply != nullptr ? answers.add(*ruling.old_reply)
+                                       : add_verdict(answers, verdict::out_of_sequence);
   auto& reply = *ruling.new_reply;
   reply += static_cast<char>(verdict::executed);
   const bool is_bounded = has_feature(header.level, feature::bounded_replies);
@@ -164,13 +165,15 @@ std::size_t host::apply(std::span<const command> commands, answer_list& answers)
   }
   answers.add(reply);
   if (is_repeatable) [[unlikely]]
-    std::string{static_cast<char>(TROUPE_MUTANT(returns_dropped_reply) ? verdict::executed : verdict::repeat)}.swap(reply);
+    std::string{static_cast<char>(TROUPE_MUTANT(returns_dropped_reply) ? verdict::executed : verdict::repeat)}.swap(
+        reply);
   else if (reply.size() > reply_table::small_bytes)
     replies_.bound_newest(by, is_bounded ? most_reply_bytes_ : std::numeric_limits<std::size_t>::max());
 }
 
 void host::expire_replies() {
-  if (std::ranges::any_of(shards_, [](const auto& each) { return has_feature(each.level(), feature::bounded_replies); }))
+  if (std::ranges::any_of(shards_,
+                          [](const auto& each) { return has_feature(each.level(), feature::bounded_replies); }))
     replies_.expire(parts_.around.now());
 }
 
@@ -188,7 +191,8 @@ void host::expire_replies() {
   shard.step(header.kind, *asked, by.node == parts_.self && by.start == parts_.start);
   put_report(reply, shard.report());
   has_stepped_ = true;
-  has_activated_ = has_activated_ || (header.kind == operation_kind::activate && !TROUPE_MUTANT(fork_misses_activation));
+  has_activated_ =
+      has_activated_ || (header.kind == operation_kind::activate && !TROUPE_MUTANT(fork_misses_activation));
 }
 
 void host::notify() {
@@ -275,7 +279,8 @@ void host_meter::visit(state_machine& machine) {
 
 // Below level 3, a shard may have come from a group that was ahead.
 void host::note_level(const hosted_shard& shard, const command& entry) {
-  if (offset_ || !has_feature(shard.level(), feature::shard_time_set_back) || !shard.machine()->time_offset()) [[likely]]
+  if (offset_ || !has_feature(shard.level(), feature::shard_time_set_back) || !shard.machine()->time_offset())
+      [[likely]]
     return;
   offset_ = 0;
   for (auto& each : shards_)

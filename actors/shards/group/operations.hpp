@@ -27,8 +27,6 @@ using epoch_number = std::uint64_t;
   return move << 32 | 1;
 }
 
-
-
 /// Never renumbered, and below `kinds_per_level`. docs/decisions/0032-shards.md describes the steps.
 enum class operation_kind : std::uint8_t {
   client = 1,  ///< For the shard's own state machine.
@@ -53,7 +51,7 @@ inline constexpr std::uint32_t kinds_per_level = 32;
 
 enum class verdict : char {
   executed = 0,
-  wrong_epoch = 1, ///< The group does not serve the shard in that epoch. The command has used up its number.
+  wrong_epoch = 1,     ///< The group does not serve the shard in that epoch. The command has used up its number.
   out_of_sequence = 2, ///< An earlier command is missing, or the sender has given this one up. This copy did nothing.
   // From level 3 on, for a copy of a command that has run:
   reply_dropped = 3, ///< Its reply has not fitted the group's share.

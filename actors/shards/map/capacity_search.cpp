@@ -37,7 +37,7 @@ public:
   };
 
   capacity_search(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving,
-              std::uint64_t steps)
+                  std::uint64_t steps)
       : steps_{steps} {
     for (const auto& [id, node] : facts.nodes)
       if (disks_.size() < most_members && !leaving.contains(node.disk))
@@ -359,7 +359,7 @@ private:
 } // namespace
 
 capacity_plan plan_capacity(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving,
-                    std::uint64_t steps) {
+                            std::uint64_t steps) {
   return capacity_search{map, facts, leaving, steps}.plan(map, facts);
 }
 

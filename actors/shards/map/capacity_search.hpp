@@ -25,7 +25,8 @@ inline constexpr std::uint64_t most_search_steps = 500'000;
 /// No move passes a node's room, or the zones' limit of `plan_successors`. A pinned shard only gets its missing copies.
 /// The map must have no shard to move.
 [[nodiscard]] capacity_plan plan_capacity(const shard_map& map, const cluster_facts& facts,
-                                  const std::set<group_member>& leaving, std::uint64_t steps = most_search_steps);
+                                          const std::set<group_member>& leaving,
+                                          std::uint64_t steps = most_search_steps);
 
 /// Leaves each shard with its owner whose move was cancelled, and still lacks room. Else no search could begin.
 [[nodiscard]] shard_plan plan_without_blocked_moves(const shard_map& map, const cluster_facts& facts);

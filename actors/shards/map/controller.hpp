@@ -12,7 +12,6 @@ namespace troupe::sharding {
 /// Begins every command and query for the controller. All others of group 0 are the program's.
 inline constexpr std::string_view controller_prefix = "\xff\xfeSH";
 
-
 inline constexpr std::string_view map_has_changed = "the shard map has changed meanwhile";
 
 using member_list = std::vector<group_member>;

@@ -150,7 +150,8 @@ placer::output placer::rereplicate(const shard_map& map, const cluster_facts& fa
     if (is_overdue && !is_one_zone)
       out.blocked = {"the silent nodes " + ids_with_commas(silent) + " share no zone, so this may be a partition",
                      "start them, or run troupe member remove for each that is lost"};
-    else if (is_overdue && returning != members.end() && !map.notes.absent.contains(each.id) && delay_rereplication(each.id))
+    else if (is_overdue && returning != members.end() && !map.notes.absent.contains(each.id)
+             && delay_rereplication(each.id))
       out.blocked = {"node " + text(returning->id) + " has just returned, and node " + text(each.id) + " may follow",
                      "start that node, or wait for up to 30 seconds"};
     else if (is_overdue)

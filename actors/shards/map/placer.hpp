@@ -57,7 +57,8 @@ private:
                              const level_state& levels);
   [[nodiscard]] output mend_ring(const shard_map& map, const membership& roster) const;
   /// Returns the controller's own rebalance, which makes a ring of `nodes`. No nodes: all members.
-  [[nodiscard]] static output ring_of(const std::set<peer_id>& nodes, const shard_map& map, const membership& roster, std::uint32_t replicas);
+  [[nodiscard]] static output ring_of(const std::set<peer_id>& nodes, const shard_map& map, const membership& roster,
+                                      std::uint32_t replicas);
   [[nodiscard]] output rereplicate(const shard_map& map, const cluster_facts& facts);
   /// Returns the plan to log instead of `successors`, which has found no room for some shards.
   [[nodiscard]] shard_plan make_room(const shard_map& map, const cluster_facts& facts,

@@ -2,9 +2,9 @@
 /// Runs this node's movers, and clears what closed moves have left.
 #pragma once
 
-#include "actors/shards/routing/cluster_picture.hpp"
 #include "actors/shards/group/host.hpp"
 #include "actors/shards/migration/mover.hpp"
+#include "actors/shards/routing/cluster_picture.hpp"
 
 namespace troupe::sharding {
 

@@ -196,8 +196,8 @@ void mover::receive_from_target(const move_report& report) {
 void mover::go_on_copying() {
   auto& progress = progress_.value();
   progress.note_part(last_part_, last_part_bytes_, backlog_bytes_, room_, now_);
-  const bool has_caught_up =
-      (last_part_ == part_kind::commands || TROUPE_MUTANT(freezes_before_copy)) && backlog_bytes_ < limits_.short_backlog_bytes;
+  const bool has_caught_up = (last_part_ == part_kind::commands || TROUPE_MUTANT(freezes_before_copy))
+      && backlog_bytes_ < limits_.short_backlog_bytes;
   if (is_drained_) {
     enter(stage::sealing);
   } else if (!frozen_at_ && (has_caught_up || progress.is_stuck(now_))) {

@@ -16,7 +16,8 @@ peer_id unfenced_member(const group_repair& repair, const membership& roster) {
 
 /// A replica that has not been described yet has no id.
 bool has_applied_whole_log(const peer_state* state) {
-  return state != nullptr && state->id != nobody && (state->applied >= state->last || TROUPE_MUTANT(recovery_omits_log_tail));
+  return state != nullptr && state->id != nobody
+      && (state->applied >= state->last || TROUPE_MUTANT(recovery_omits_log_tail));
 }
 
 } // namespace

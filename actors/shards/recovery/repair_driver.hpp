@@ -3,8 +3,8 @@
 #pragma once
 
 #include "actors/shards/recovery/repair_rules.hpp"
-#include "actors/shards/routing/routed.hpp"
 #include "actors/shards/recovery/salvager.hpp"
+#include "actors/shards/routing/routed.hpp"
 
 namespace troupe::sharding {
 

@@ -153,7 +153,8 @@ std::variant<give_up_command, std::string> plan_repair(group_id group, bool acce
     const auto survivor = choose_survivor(id, census, facts);
     if (!survivor)
       return "a member of group " + text(id) + " has not opened its replica yet; try again, and see troupe status";
-    command.groups[id] = {*survivor, TROUPE_MUTANT(recovery_without_fencing) ? std::vector<group_member>{} : census.silent};
+    command.groups[id] = {*survivor,
+                          TROUPE_MUTANT(recovery_without_fencing) ? std::vector<group_member>{} : census.silent};
     if (census.connected.size() == each.members.size())
       command.renewed.insert(id);
   }

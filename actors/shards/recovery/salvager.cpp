@@ -139,7 +139,8 @@ void salvager::finish() {
   if (!sealed_ && !is_noted_empty_)
     return close(salvage_end::not_found);
   enter(stage::activating, operation_kind::activate,
-        {.epoch = first_epoch_of(TROUPE_MUTANT(recovery_resets_epoch) ? 0 : move_.number), .count = sealed_ ? sealed_->count : 0});
+        {.epoch = first_epoch_of(TROUPE_MUTANT(recovery_resets_epoch) ? 0 : move_.number),
+         .count = sealed_ ? sealed_->count : 0});
 }
 
 // The move opens again at once, and may fail for the same reason. So the close waits.

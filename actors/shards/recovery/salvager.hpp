@@ -2,8 +2,8 @@
 /// Drives one move from a given-up group. It runs at the survivor; without one, at the target's leader.
 #pragma once
 
-#include "actors/shards/migration/mover.hpp"
 #include "actors/shards/map/repair_entries.hpp"
+#include "actors/shards/migration/mover.hpp"
 #include "troupe/raft_messages.hpp"
 
 #include <utility>

@@ -3,8 +3,8 @@
 #pragma once
 
 #include "actors/shards/map/planner.hpp"
-#include "actors/shards/routing/router.hpp"
 #include "actors/shards/map/shard_view.hpp"
+#include "actors/shards/routing/router.hpp"
 #include "actors/shards/routing/status_exchange.hpp"
 #include "messages/membership.hpp"
 

@@ -88,7 +88,8 @@ void group_session::keep_only(std::uint64_t number) {
 }
 
 // The first copy that answers counts.
-void group_session::receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, listener& to, instant now) {
+void group_session::receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, listener& to,
+                            instant now) {
   lacks_leader_ = false;
   const auto& sent = batches_.at(number);
   auto at = sent.first + offset;

@@ -2,8 +2,8 @@
 /// Decides who leads: preferred leaders, handovers, and an operator's transfers.
 #pragma once
 
-#include "actors/shards/routing/cluster_picture.hpp"
 #include "actors/shards/group/leadership.hpp"
+#include "actors/shards/routing/cluster_picture.hpp"
 #include "actors/shards/routing/relay_routes.hpp"
 
 namespace troupe::sharding {

@@ -174,14 +174,15 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, const answer_li
     receive_stale(number, answers);
     return true;
   }
-  return receive_at_session(number,
-                         [&](channel& to, group_session& each) {
-                           if (&each == &to.commands)
-                             to.unreceipted_bytes += answers.bytes.size();
-                           if (answers.count() > 1)
-                             out_.outcomes.at(static_cast<std::size_t>(origin::gateway)).items.reserve(answers.count());
-                           each.receive(number, offset, answers, *this, now);
-                         })
+  return receive_at_session(
+             number,
+             [&](channel& to, group_session& each) {
+               if (&each == &to.commands)
+                 to.unreceipted_bytes += answers.bytes.size();
+               if (answers.count() > 1)
+                 out_.outcomes.at(static_cast<std::size_t>(origin::gateway)).items.reserve(answers.count());
+               each.receive(number, offset, answers, *this, now);
+             })
       || end_probe(number, true);
 }
 
@@ -191,11 +192,13 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, refusal why, in
       submit(std::move(each));
     return true;
   }
-  return receive_at_session(number, [&](channel&, group_session& each) { each.receive(number, offset, why, *this, now); })
+  return receive_at_session(number,
+                            [&](channel&, group_session& each) { each.receive(number, offset, why, *this, now); })
       || end_probe(number, false);
 }
 
-void router::answered(routed_operation&& done, verdict what, std::string_view answer, group_session::shared_parts shared) {
+void router::answered(routed_operation&& done, verdict what, std::string_view answer,
+                      group_session::shared_parts shared) {
   if (!is_routed(done.header))
     return end(done, std::nullopt, answer);
   const auto shard = done.header.shard;
@@ -204,7 +207,8 @@ void router::answered(routed_operation&& done, verdict what, std::string_view an
   if (what == verdict::executed) {
     end(done, std::nullopt, answer, shared);
   } else if (by.sent_to != nullptr
-             && (what == verdict::repeat || (TROUPE_MUTANT(changes_epoch_early) && done.header.epoch < by.sent_epoch))) {
+             && (what == verdict::repeat
+                 || (TROUPE_MUTANT(changes_epoch_early) && done.header.epoch < by.sent_epoch))) {
     send(by, std::move(done));
   } else {
     by.sent_to = nullptr;

@@ -103,7 +103,8 @@ private:
   void send_probe(group_id group, channel& to, instant now);
   void receive_stale(std::uint64_t number, const answer_list& answers);
   bool end_probe(std::uint64_t number, bool is_answered);
-  void answered(routed_operation&& done, verdict what, std::string_view answer, group_session::shared_parts shared) override;
+  void answered(routed_operation&& done, verdict what, std::string_view answer,
+                group_session::shared_parts shared) override;
   void refused(routed_operation&& done, refusal why) override;
   void hold(std::vector<routed_operation>& line, routed_operation next);
   void send(route& by, routed_operation next);

@@ -19,8 +19,8 @@
 #pragma once
 
 #include "actors/shards/group/operations.hpp"
-#include "actors/shards/routing/pace.hpp"
 #include "actors/shards/map/shard_view.hpp"
+#include "actors/shards/routing/pace.hpp"
 
 namespace troupe::sharding {
 

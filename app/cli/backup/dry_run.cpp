@@ -162,7 +162,8 @@ void dry_run::check_merges() {
   const auto nothing = commands::dump::payload_of({0, {}, kv::kind::set});
   for (const auto& [key, scratch] : merged_) {
     const auto about = "key " + shown(key) + " needs TROUPE MERGE, of release 0.3 and feature level 2";
-    if (info_field("raft_feature_level") == feature::imports - 1) // The command itself would raise it, and prevent a downgrade.
+    if (info_field("raft_feature_level")
+        == feature::imports - 1) // The command itself would raise it, and prevent a downgrade.
       throw given_up{exit_code::failed,
                      to_string(at_) + ": " + about + "; first run troupe upgrade finish --at " + to_string(at_)};
     require_done(at_, client_.ask({"TROUPE", "MERGE", key, nothing}), about);

@@ -1,7 +1,7 @@
 #include "app/cli/recover/sharded_recovery.hpp"
 
-#include "actors/shards/recovery/newest_copies.hpp"
 #include "actors/shards/group/root_machine.hpp"
+#include "actors/shards/recovery/newest_copies.hpp"
 #include "app/cli/backup/joined_rdb.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"

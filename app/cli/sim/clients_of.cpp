@@ -1,7 +1,7 @@
 #include "app/cli/sim/clients_of.hpp"
 
-#include "app/workloads/data_workload.hpp"
 #include "app/cli/sim/kv_workload.hpp"
+#include "app/workloads/data_workload.hpp"
 #include "app/workloads/served/served_workload.hpp"
 #include "stage/shards/lab_workload.hpp"
 

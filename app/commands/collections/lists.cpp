@@ -120,7 +120,9 @@ void ltrim(call& c) {
     const auto size = found->size();
     const auto kept = part_of(first, last, size);
     c.notify(event_class::list, "ltrim");
-    if (kept.end - kept.begin < size || has_feature(c.all.context().level, feature::ltrim_always_changes)) { // In Redis, any LTRIM counts as a change.
+    if (kept.end - kept.begin < size
+        || has_feature(c.all.context().level,
+                       feature::ltrim_always_changes)) { // In Redis, any LTRIM counts as a change.
       auto list = c.open<list_value>(c[1]);
       list->erase(list.now(), kept.end, size - kept.end);
       list->erase(list.now(), 0, kept.begin);

@@ -177,7 +177,8 @@ void copy(call& c) {
   for (std::size_t i = 3; i < c.size(); ++i) {
     if (c.is(i, "replace"))
       replaces = true;
-    else if (c.is(i, with_due_fields) && is_importing && has_feature(c.all.context().level, feature::copy_with_due_fields))
+    else if (c.is(i, with_due_fields) && is_importing
+             && has_feature(c.all.context().level, feature::copy_with_due_fields))
       is_whole = true;
     else if (c.is(i, "db") && i + 1 < c.size())
       target = database_at(c, ++i);

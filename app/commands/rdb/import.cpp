@@ -156,7 +156,8 @@ std::string execute_imported(kv::databases& all, const std::vector<planned_write
     } catch (const refused& why) {
       reply = '-' + why.text + "\r\n";
     }
-    work += has_feature(all.context().level, feature::staged_imports) ? std::min(one.spent(), most_work_of_one) : one.spent();
+    work += has_feature(all.context().level, feature::staged_imports) ? std::min(one.spent(), most_work_of_one)
+                                                                      : one.spent();
     if (reply.starts_with('-'))
       return upper_case(each.arguments[0]).append(" ").append(one.size() > 1 ? one[1].substr(0, 120) : "") + ": "
           + reply.substr(1, std::min<std::size_t>(reply.size() - 3, 400));

@@ -41,8 +41,8 @@ void reply_progress(call& c, const stream_value& stream, const stream_value::gro
     c.reply.integer(0);
   else
     reply_or_null(c.reply,
-                read ? std::optional{static_cast<std::int64_t>(stream.added - static_cast<std::uint64_t>(*read))}
-                     : std::nullopt);
+                  read ? std::optional{static_cast<std::int64_t>(stream.added - static_cast<std::uint64_t>(*read))}
+                       : std::nullopt);
 }
 
 void reply_entry_at(call& c, const stream_value& stream, std::uint64_t place) {

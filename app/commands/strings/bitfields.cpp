@@ -149,7 +149,10 @@ void carry_out(call& c, const std::vector<step>& steps, bool has_grown = false) 
       continue;
     }
     const bool writes = each.what != action::get;
-    if (writes && (*next != old || !has_feature(c.all.context().level, feature::exact_bitfield_changes))) // Release 0.2 counts each as a change.
+    if (writes
+        && (*next != old
+            || !has_feature(c.all.context().level,
+                            feature::exact_bitfield_changes))) // Release 0.2 counts each as a change.
       write_field(c, each, *next);
     is_changed = is_changed || (writes && (has_grown || *next != old));
     c.reply.integer(static_cast<std::int64_t>(each.what == action::add ? *next : old));

@@ -1,7 +1,7 @@
 // Publishers and subscribers of one channel.
+#include "app/store/sessions.hpp"
 #include "app/workloads/served/channel_checker.hpp"
 #include "app/workloads/served/redis_clients.hpp"
-#include "app/store/sessions.hpp"
 #include "messages/features.hpp"
 
 #include <algorithm>

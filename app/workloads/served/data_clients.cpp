@@ -12,9 +12,8 @@ namespace {
 class data_clients final : public redis_clients {
 public:
   data_clients(redis_cluster& cluster, dice& chance, unsigned read_percent, feature_level wanted_level)
-      : redis_clients{cluster, chance}, draw_{3, read_percent, 300, has_feature(wanted_level, feature::newer_commands)}, watchers_{make_watch_clients(
-                                                                                            cluster, chance,
-                                                                                            wanted_level)} {}
+      : redis_clients{cluster, chance}, draw_{3, read_percent, 300, has_feature(wanted_level, feature::newer_commands)},
+        watchers_{make_watch_clients(cluster, chance, wanted_level)} {}
 
   void ask(line_id line, peer_id node) override {
     if (chance_.chance(3)) // Such a round has about six calls.

@@ -1,8 +1,8 @@
 // Clients that append to strings and read them, in every way that the server offers.
-#include "app/workloads/served/journal_checker.hpp"
-#include "app/workloads/served/redis_clients.hpp"
 #include "app/scripts/lua/interpreter.hpp"
 #include "app/store/sessions.hpp"
+#include "app/workloads/served/journal_checker.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 
 #include <algorithm>
 #include <array>

@@ -2,8 +2,8 @@
 /// Judges each entry of a limited run by the data of its store, when the first replica applies it.
 #pragma once
 
-#include "app/workloads/served/simulated_memory.hpp"
 #include "app/store/store.hpp"
+#include "app/workloads/served/simulated_memory.hpp"
 #include "messages/machine_visit.hpp"
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // Clients that push elements, and wait for them.
+#include "app/store/waiting.hpp"
 #include "app/workloads/served/queue_checker.hpp"
 #include "app/workloads/served/redis_clients.hpp"
-#include "app/store/waiting.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -1,6 +1,6 @@
 // Clients that run scripts among blocked clients, uploads and transactions. The stores' twins judge the scripts.
-#include "app/workloads/served/redis_clients.hpp"
 #include "app/scripts/lua/interpreter.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 
 #include <array>
 #include <map>

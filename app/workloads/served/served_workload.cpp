@@ -1,10 +1,10 @@
 #include "app/workloads/served/served_workload.hpp"
 
+#include "app/kv/command.hpp"
+#include "app/protocol/slots.hpp"
 #include "app/workloads/served/memory_story.hpp"
 #include "app/workloads/served/redis_connections.hpp"
 #include "app/workloads/served/store_with_twin.hpp"
-#include "app/kv/command.hpp"
-#include "app/protocol/slots.hpp"
 #include "messages/features.hpp"
 #include "stage/cluster/gate.hpp"
 
@@ -31,7 +31,8 @@ public:
     chance_ = chance;
     cluster_ = std::make_unique<redis_connections>(around, chance_);
     draw_limit(chance.fork());
-    const bool uses_level_2 = only_ || has_feature(around.knobs.wanted_level, feature::level_entries) || chance_.chance(50);
+    const bool uses_level_2 =
+        only_ || has_feature(around.knobs.wanted_level, feature::level_entries) || chance_.chance(50);
     const auto has = [&](client_kind kind) { return only_ ? kind == only_ : chance_.chance(50); };
     kinds_.push_back(make_journal_clients(*cluster_, chance_, uses_level_2));
     if (has(client_kind::data))
@@ -44,7 +45,8 @@ public:
       kinds_.push_back(make_script_clients(*cluster_, chance_));
       has_twins_ = !cluster_->is_sharded();
     }
-    if ((!cluster_->is_sharded() || has_feature(around.knobs.wanted_level, feature::shard_reports)) && has(client_kind::caches))
+    if ((!cluster_->is_sharded() || has_feature(around.knobs.wanted_level, feature::shard_reports))
+        && has(client_kind::caches))
       kinds_.push_back(make_cache_clients(*cluster_, chance_, uses_level_2));
   }
 

@@ -2,8 +2,8 @@
 /// The stores and the gateway of each simulated node. They are production's, but for the sockets.
 #pragma once
 
-#include "app/workloads/served/simulated_memory.hpp"
 #include "app/server/node_stores.hpp"
+#include "app/workloads/served/simulated_memory.hpp"
 #include "stage/engine/runtime.hpp"
 
 #include <cstdint>

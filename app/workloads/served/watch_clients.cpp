@@ -1,8 +1,8 @@
 // Clients whose transaction must fail if, and only if, another client has changed its watched key.
-#include "app/workloads/served/redis_clients.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/keyspace.hpp"
 #include "app/store/watching.hpp"
+#include "app/workloads/served/redis_clients.hpp"
 #include "messages/features.hpp"
 
 #include <cstddef>

@@ -1,7 +1,7 @@
 // The simulator's model of the data model against the store itself: whatever is asked, both answer the same.
-#include "app/workloads/data_oracle.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/store.hpp"
+#include "app/workloads/data_oracle.hpp"
 #include "troupe/dice.hpp"
 
 #include <doctest/doctest.h>
