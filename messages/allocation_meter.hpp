@@ -13,8 +13,7 @@ namespace troupe {
 /// A meter must end within the call that made it, because an actor's next step may run on another thread.
 class allocation_meter {
 public:
-  /// `state_machine::apply` should return once it has allocated so much, so that the applier can drop its speculative
-  /// state.
+  /// `state_machine::apply` should return once it has allocated so much, so that the applier can drop its fork.
   static constexpr std::uint64_t portion_bytes = std::uint64_t{4} << 20;
 
   /// Adds an allocation to all meters of this thread.

@@ -44,11 +44,9 @@ inline constexpr feature_level shards = 2;                   // A cluster has on
 inline constexpr feature_level scripts = 2;                  // Scripts and functions are refused.
 inline constexpr feature_level pubsub = 2;                   // Publishing and subscribing are refused.
 inline constexpr feature_level imports = 2;                  // The commands that load Redis's dumps are refused.
-inline constexpr feature_level cluster_settings = 2;         // CONFIG SET stores a cluster's parameter at one node
-                                                             // only.
+inline constexpr feature_level cluster_settings = 2;         // CONFIG SET affects one node only.
 inline constexpr feature_level backup_times = 2;             // The time of a backup is not recorded.
-inline constexpr feature_level limited_work = 2;             // Entries ignore `call::spend`. All nodes run a
-                                                             // transaction's reads.
+inline constexpr feature_level limited_work = 2;             // Work is unbounded. All nodes run a transaction's reads.
 inline constexpr feature_level logged_hash_limits = 2;       // The limits of small hashes in an entry are ignored.
 inline constexpr feature_level kept_blocking_replies = 2;    // The store forgets a blocking reply that nobody fetches.
 inline constexpr feature_level exact_bitfield_changes = 2;   // Each BITFIELD write counts as a change.
@@ -64,8 +62,7 @@ inline constexpr feature_level stored_messages = 3;          // A retry does not
 inline constexpr feature_level newer_commands = 3;           // Commands and options newer than Redis 7.0 are refused.
 inline constexpr feature_level memory_budget = 3;            // A store has an OOM flag instead.
 inline constexpr feature_level eviction = 3;                 // Every policy acts as noeviction.
-inline constexpr feature_level long_scripts = 3;             // Scripts have no pieces, intent records or evicted
-                                                             // sources.
+inline constexpr feature_level long_scripts = 3;             // There are no pieces, intent records or evicted sources.
 inline constexpr feature_level script_reports = 3;           // A script does not report its reads and commands.
 inline constexpr feature_level exact_watch = 3;              // A change of another key may fail a watching transaction.
 inline constexpr feature_level prefix_cursors = 3;           // A SCAN cursor holds a whole hash.
@@ -77,16 +74,13 @@ inline constexpr feature_level sentinel_announcements = 3;   // Nodes announce n
 
 // Level 4, release 0.5.                                        Below this level:
 inline constexpr feature_level redis_7_2 = 4;                // Results are those of Redis 7.0, where 7.2 differs.
-inline constexpr feature_level strict_memory_budget = 4;     // RENAME and the like may exceed it. Sessions store
-                                                             // refusals.
-inline constexpr feature_level cache_limit = 4;              // `memory_report::cache_limit` does not cap a cache's
-                                                             // limit.
+inline constexpr feature_level strict_memory_budget = 4;     // RENAME may exceed the budget. Sessions store refusals.
+inline constexpr feature_level cache_limit = 4;              // `memory_report::cache_limit` does not cap a cache.
 inline constexpr feature_level stored_memory_limit = 4;      // A restart forgets CONFIG SET maxmemory.
 inline constexpr feature_level no_touch = 4;                 // Entries cannot carry CLIENT NO-TOUCH.
 inline constexpr feature_level copy_with_due_fields = 4;     // An imported COPY omits the fields that are due.
 inline constexpr feature_level rules_for_later_commands = 4; // ACL SETUSER drops rules for commands that Troupe lacks.
-inline constexpr feature_level events_at_master = 4;         // Every node treats each shard's keyspace events as its
-                                                             // own.
+inline constexpr feature_level events_at_master = 4;         // Every node treats all keyspace events as its own.
 
 } // namespace feature
 // clang-format on

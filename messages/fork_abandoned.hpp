@@ -4,8 +4,7 @@
 
 namespace troupe {
 
-/// A fork throws it in the middle of a command, and can then only be destroyed. The applier drops such a speculative
-/// state.
+/// A fork throws it in the middle of a command, and can then only be destroyed. The applier drops such a fork.
 struct fork_abandoned {};
 
 } // namespace troupe

@@ -80,8 +80,7 @@ next_role candidate::count(peer_id voter, bool is_granted) {
 next_role candidate::tick() {
   if (peer_.now < asks_again_at_)
     return {};
-  // Those voters may have had contact with the dead leader a moment before, or their promise of a read lease may have
-  // ended.
+  // Those voters may have noticed the leader's death since, or their promise of a read lease may have ended.
   if (((is_pre_vote_ && cause_ == election_cause::death) || peer_.may_promise())
       && !TROUPE_MUTANT(no_retry_of_refused_votes))
     votes_.forget_refusals();

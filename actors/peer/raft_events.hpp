@@ -64,8 +64,7 @@ struct restart_replicator {
 
 } // namespace raft_event
 
-/// Requests a leadership transfer to `to`; with `nobody`, to any voter. The reply is the reason for a refusal, or
-/// empty.
+/// Requests a leadership transfer to `to`; with `nobody`, to any voter. The reply is empty, or says why not.
 struct hand_over {
   peer_id to;
 };

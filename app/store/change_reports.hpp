@@ -19,8 +19,8 @@ struct report_wishes {
 };
 
 [[nodiscard]] std::string reports_entry(const report_wishes& wishes);
-/// Stores which changes a node wants reported. Replies 1 if the shard's reporting changed. Returns false if `argument`
-/// is malformed.
+/// Stores which changes a node wants reported. Replies 1 if the shard's reporting changed.
+/// Returns false if `argument` is malformed.
 [[nodiscard]] bool apply_reports_entry(kv::cluster_notes& notes, std::string_view argument, std::string& out);
 
 enum class record_kind : char {
