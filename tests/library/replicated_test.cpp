@@ -57,9 +57,10 @@ struct renamed {
   std::int64_t handle(withdraw m) { return sum += m.amount; }
   [[nodiscard]] std::int64_t handle(caf::get_atom) const { return sum; }
   std::int64_t sum = 0;
+  std::string title;
 };
 auto inspect(auto& f, renamed& x) {
-  return f(x.sum);
+  return f(x.sum, x.title);
 }
 
 struct accounts : nodes_of<replicated<account>> {
