@@ -61,7 +61,8 @@ std::string broken_placement_rule(const shard_map& before, const shard_map& afte
     const auto to = after.configuration.wanted[shard];
     const auto had = counts_by_zone(zones, nodes_of_group(before, from));
     const auto most = counts_by_zone(zones, nodes_of_group(after, to)).front();
-    if ((had.empty() || most > had.front()) && can_spread(after, most - 1))
+    const bool stays = to == before.owners[shard]; // A move that is called off places no replica.
+    if (!stays && (had.empty() || most > had.front()) && can_spread(after, most - 1))
       return "I43: shard " + text(shard) + " gets " + text(most) + " replicas in one zone, in group " + text(to);
     if (from != to && after.notes.pinned.contains(shard) && before.owners[shard] == from
         && after.configuration.joined.contains(from) && !is_in_repair(after, from))
