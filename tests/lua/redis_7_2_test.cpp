@@ -121,6 +121,13 @@ TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a consumer that gets nothing is cr
   }
 }
 
+TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: trimmed entries are no part of a group's lag") {
+  ask("XADD s 1-1 f v\r\nXGROUP CREATE s g $ ENTRIESREAD 1\r\nXADD s 2-1 f v\r\nXADD s MAXLEN 1 3-1 f v");
+  CHECK(ask("XINFO GROUPS s").ends_with(either("lag :2", "lag :1")));
+  ask("XREADGROUP GROUP g c STREAMS s >");
+  CHECK(ask("XINFO GROUPS s").ends_with(either("entries-read :2 lag :1", "entries-read :3 lag :0")));
+}
+
 TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: more arguments are out of range") {
   ask("RPUSH l a b\r\nXADD s 5-18446744073709551615 f v\r\nXDEL s 5-18446744073709551615");
   CHECK(ask("LPOS l a RANK -9223372036854775808").starts_with(either(":0", "-ERR value is out of range")));

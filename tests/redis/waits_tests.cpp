@@ -86,9 +86,12 @@ private:
 };
 
 void play(const std::filesystem::path& file, bool resp3) {
+  if (is_oracle_7_2() && file.stem() == "overwritten_streams")
+    return; // Redis 7.2 leaves those clients blocked, though their keys have elements.
   redis_clients theirs;
   resp::waiting_room house;
   house.core.node().level = level_of_oracle(2);
+  house.has_log_time = is_oracle_7_2();
   std::map<char, std::uint64_t> ours;
   std::map<char, std::string> early; // What redis-server has sent before the `sleep` that it belongs to.
   std::vector<std::string> lines;

@@ -1,6 +1,7 @@
 // XINFO: what a stream, its groups and their consumers look like.
 #include "app/commands/streams/stream_handlers.hpp"
 #include "app/commands/streams/stream_ids.hpp"
+#include "app/commands/streams/stream_progress.hpp"
 #include "app/commands/table.hpp"
 
 #include <algorithm>
@@ -35,14 +36,8 @@ void reply_or_null(reply_writer& reply, std::optional<std::int64_t> number) {
 void reply_progress(call& c, const stream_value& stream, const stream_value::group& group) {
   c.reply.bulk("entries-read");
   reply_or_null(c.reply, group.read);
-  const auto read = group.read && !stream.has_gap_from(group.last) ? group.read : stream.added_up_to(group.last);
   c.reply.bulk("lag");
-  if (stream.added == 0)
-    c.reply.integer(0);
-  else
-    reply_or_null(c.reply,
-                  read ? std::optional{static_cast<std::int64_t>(stream.added - static_cast<std::uint64_t>(*read))}
-                       : std::nullopt);
+  reply_or_null(c.reply, lag_of(c, stream, group));
 }
 
 void reply_entry_at(call& c, const stream_value& stream, std::uint64_t place) {

@@ -2,6 +2,7 @@
 
 #include "app/commands/streams/stream_handlers.hpp"
 #include "app/commands/streams/stream_ids.hpp"
+#include "app/commands/streams/stream_progress.hpp"
 #include "messages/features.hpp"
 
 #include <algorithm>
@@ -132,10 +133,7 @@ struct given {
 void reply_new(call& c, const stream_read& wanted, const stream_value& stream, given& to) {
   auto& group = to.group;
   reply_entries_after(c, stream, group.last, wanted.count, [&](stream_id id) {
-    // The count goes on as long as no entry behind was deleted; else it is found anew, if it can be.
-    group.read = group.read && !stream.has_gap_from(id)
-        ? static_cast<std::int64_t>(static_cast<std::uint64_t>(*group.read) + 1)
-        : stream.added_up_to(id);
+    group.read = entries_read_with(c, stream, group, id);
     group.last = id;
     if (!wanted.acknowledges)
       to.deliveries.insert_or_assign(to.deliveries.end(), id, stream_value::delivery{id, 0, c.now(), 1});
