@@ -32,6 +32,7 @@ enum class mutant : std::uint8_t {
   E13,
   E14,
   E15,
+  E16,
   R1,
   R2,
   R3,
@@ -43,6 +44,8 @@ enum class mutant : std::uint8_t {
   R11,
   R12,
   R14,
+  R15,
+  R16,
   P1,
   P1_log,
   P3,
@@ -52,6 +55,7 @@ enum class mutant : std::uint8_t {
   P9,
   P11,
   P12,
+  P16,
   S2,
   S2_start,
   S3,
@@ -195,7 +199,7 @@ enum class mutant : std::uint8_t {
   W8,
 };
 
-/// The one that is awake. Set before anything runs, and never again.
+/// The one that is awake. It changes only while no node exists.
 inline mutant chosen_mutant = mutant::none;
 
 struct mutant_row {

@@ -22,6 +22,10 @@
   each(E13, accepts_removed_node) \
   each(E14, closed_link_means_death) \
   each(E15, no_stickiness_after_failover) \
+  each(E16, refuses_resent_vote) \
+  each(R15, trusts_old_term_reply) \
+  each(R16, backs_up_one_entry) \
+  each(P16, restart_forgets_log) \
   each(R1, commits_old_term) \
   each(R2, stale_append_truncates) \
   each(R3, acknowledges_unmatched) \

@@ -24,6 +24,8 @@ constexpr event_wording event_wordings[] = {
     {"leader", "", "follows node {leader}, the leader of term {term}."},
     {"step_down", "no_quorum", "steps down: no majority has replied within an election timeout."},
     {"step_down", "disk_stalled", "steps down: its disk hangs."},
+    {"step_down", "newer_members", "steps down: the members have changed, and its log lacks that change."},
+    {"step_down", "disk_full", "steps down: its disk is full."},
     {"step_down", "", "steps down ({reason})."},
     {"log_cut", "", "deletes its entries from index {from} on: they conflict with those of leader {leader} (§5.3)."},
     {"members", "", "has committed a change of members: {all} (§6)."},

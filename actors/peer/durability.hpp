@@ -55,6 +55,8 @@ public:
   }
   /// Returns the last durable entry of the present log. A truncation counts at once, written or not.
   [[nodiscard]] log_index durable_last() const;
+  /// Returns how many messages wait for a write.
+  [[nodiscard]] std::size_t held_messages() const { return held_.size(); }
   /// Returns whether so many replies wait that the oldest are dropped. A leader remembers no more requests than this.
   [[nodiscard]] bool is_congested() const { return held_.size() >= 4096; }
   /// Returns when the disk counts as stalled: after `timeout`, or later for a large entry. An idle disk never stalls.

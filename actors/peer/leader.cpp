@@ -109,7 +109,8 @@ bool leader::finish_step() {
 
 bool leader::is_current(peer_id id, term_number term, std::uint32_t incarnation) const {
   const auto found = followers_.find(id);
-  return term == peer_.term() && found != followers_.end() && found->second.incarnation == incarnation;
+  const bool is_of_this_term = term == peer_.term() || TROUPE_MUTANT(R15);
+  return is_of_this_term && found != followers_.end() && found->second.incarnation == incarnation;
 }
 
 bool leader::admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost) {

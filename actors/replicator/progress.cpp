@@ -134,7 +134,9 @@ void progress::note_refusal(const append_reply& reply, const sent_request& sent)
   if ((sent.number <= given_up_ || sent.previous.index <= match_) && !TROUPE_MUTANT(R5))
     return;
   ++refusals_;
-  const auto hint = reply.conflict.index != log_index{} ? reply.conflict.index : reply.last.next();
+  auto hint = reply.conflict.index != log_index{} ? reply.conflict.index : reply.last.next();
+  if (TROUPE_MUTANT(R16))
+    hint = sent.previous.index;
   const auto place = std::max(TROUPE_MUTANT(R5) ? log_index{1} : match_.next(), std::min(hint, sent.previous.index));
   if (!is_streaming() && place >= next_)
     return;

@@ -2,6 +2,7 @@
 /// How a story fails.
 #pragma once
 
+#include <functional>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -25,8 +26,11 @@ struct broken_promise {
 /// observers write it down here and the runtime throws it at its next step.
 class verdict {
 public:
+  /// If set, a violation is ignored when this returns true. A lesson so plays on, to the harm that a bug does.
+  std::function<bool(const std::string& why)> tolerates;
+
   void fail(std::string why, std::vector<std::string> details = {}) {
-    if (!failed())
+    if (!failed() && !(tolerates && tolerates(why)))
       broken_ = {std::move(why), std::move(details)};
   }
 

@@ -209,6 +209,7 @@ struct play_settings {
   std::uint64_t port = 0;
   std::string scenario; ///< Empty: the page begins with a free cluster.
   bool has_no_browser = false;
+  std::string export_directory; ///< Empty: the page is served.
 };
 
 /// `troupe backup`.
