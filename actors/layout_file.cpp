@@ -1,4 +1,4 @@
-// docs/disk-format.md describes the file.
+// docs/internals/disk-format.md describes the file.
 #include "actors/layout_file.hpp"
 
 #include "messages/program_version.hpp"

@@ -302,7 +302,7 @@ void applier_core::compare_hashes(const entry_view& place) {
                                + std::to_string(mine.hash) + ", the leader's " + std::to_string(claim->hash)
                                + "): it was damaged in memory, or the state machine is not deterministic. A restart "
                                  "builds it anew from snapshot and log. A changed program needs a new version. If "
-                                 "every restart stops here, see \"Replicas that differ\" in replicated-actors.md"};
+                                 "every restart stops here, see \"Replicas that differ\" in docs/develop/versions.md"};
   if (const auto hash = machine_->state_hash()) {
     const auto of_sessions = sessions_.empty() ? 0 : crc32c(sessions_.encode());
     hashes_.push_back({place.index, *hash ^ of_sessions ^ (agenda_ != nullptr ? agenda_->checksum() : 0)});

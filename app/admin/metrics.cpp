@@ -1,4 +1,4 @@
-// The server's own metrics. A new row needs a line in docs/monitoring.md, and its INFO field in docs/operations.md.
+// The server's own metrics. List a new one in docs/reference/metrics.md, and its INFO field in fields.md there.
 #include "app/admin/metrics.hpp"
 
 #include "app/health/metric.hpp"

@@ -1,5 +1,5 @@
 /// \file
-/// A command spec: all that the server knows of it. See docs/adding-a-command.md.
+/// A command spec: all that the server knows of it. See docs/internals/adding-a-command.md.
 #pragma once
 
 #include "app/commands/key_specs.hpp"

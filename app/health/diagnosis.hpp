@@ -22,7 +22,7 @@ struct member_health {
 };
 
 struct cluster_problem {
-  std::string_view code; ///< docs/operations.md lists them.
+  std::string_view code; ///< docs/operate/troubleshoot.md lists them.
   peer_id node;          ///< `nobody` if it is the whole cluster's.
   std::string text;
   std::string remedy;

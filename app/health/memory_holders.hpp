@@ -1,5 +1,5 @@
 /// \file
-/// What holds a node's memory, and the shares of its limit that clients get. See docs/memory.md.
+/// What holds a node's memory, and the shares of its limit that clients get. See docs/reference/memory.md.
 #pragma once
 
 #include <algorithm>

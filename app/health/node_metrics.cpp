@@ -1,4 +1,4 @@
-// The metrics of every node. A new row needs a line in docs/monitoring.md, and its INFO field in docs/operations.md.
+// The metrics of every node. List a new one in docs/reference/metrics.md, and its INFO field in fields.md there.
 #include "app/health/group_health.hpp"
 #include "app/health/metric.hpp"
 #include "app/health/shard_status.hpp"

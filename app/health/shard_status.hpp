@@ -10,7 +10,7 @@
 
 namespace troupe::resp {
 
-/// docs/operations.md lists its fields.
+/// docs/reference/fields.md lists its fields.
 [[nodiscard]] nlohmann::ordered_json shards_json(const sharding::shard_view& view);
 
 [[nodiscard]] std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, const peer_state& root);

@@ -1,5 +1,5 @@
 /// \file
-/// A state machine's effects, which are messages to the outside, and its timers. docs/embedding.md explains both.
+/// A state machine's effects, which are messages to the outside, and its timers. See docs/develop/state-machines.md.
 #pragma once
 
 #include "troupe/monitors.hpp"

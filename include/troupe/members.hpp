@@ -1,5 +1,5 @@
 /// \file
-/// The members of a cluster, and how they are changed while it serves. docs/members.md describes each change.
+/// The members of a cluster, and how they are changed while it serves. See docs/operate/members.md.
 #pragma once
 
 #include "troupe/types.hpp"

@@ -14,7 +14,7 @@
 ///
 /// A handler returns its reply, nothing, or a `caf::expected` of either. It must be deterministic, and must not throw.
 /// With a `handler_context` as its second parameter it has the time, effects, timers and monitors.
-/// docs/embedding.md has more.
+/// docs/develop/replicated-actors.md has more.
 #pragma once
 
 #include "troupe/node_port.hpp"

@@ -106,7 +106,7 @@ struct shard_change {
     remove,    ///< Deletes `groups`, which must be empty and not joined.
     drain,     ///< Other nodes take the replicas of `nodes`. No other shard moves. It needs feature level 3.
     /// Gives up the one of `groups`, which has lost its majority, and removes its missing members from the cluster.
-    /// Its shards go on from the best copy that is left. It needs feature level 3. See docs/shards.md.
+    /// Its shards go on from the best copy that is left. It needs feature level 3. See docs/operate/disaster.md.
     /// Without `shard_options::places_groups`, your program must then assign them to other groups.
     repair,
   };

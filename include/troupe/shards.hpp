@@ -1,6 +1,6 @@
 /// \file
 /// A node of a cluster whose state is split into shards. Each shard is a state machine of its own. Several Raft groups
-/// hold the shards, and shards move between them while they serve. See docs/shards.md. Includes no CAF.
+/// hold the shards, and shards move between them while they serve. See docs/concepts/shards.md. Includes no CAF.
 #pragma once
 
 #include "troupe/node.hpp"

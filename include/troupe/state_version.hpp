@@ -1,5 +1,5 @@
 /// \file
-/// The versions of a replicated actor's state. docs/replicated-actors.md shows an upgrade.
+/// The versions of a replicated actor's state. docs/develop/versions.md shows an upgrade.
 #pragma once
 
 #include "troupe/handler_context.hpp"

@@ -1,5 +1,5 @@
 /// \file
-/// Mutual TLS 1.3 between nodes. `troupe cert` makes the files; docs/operations.md says how to use and renew them.
+/// Mutual TLS 1.3 between nodes. `troupe cert` makes the files; docs/operate/secure.md shows their use and renewal.
 #pragma once
 
 #include <stdexcept>

@@ -1,4 +1,4 @@
-// The procedures of docs/replicated-actors.md and docs/embedding.md, on a cluster with a history.
+// The procedures of docs/develop/versions.md and docs/develop/state-machines.md, on a cluster with a history.
 #include "tests/library/nodes.hpp"
 #include "troupe/replicated.hpp"
 

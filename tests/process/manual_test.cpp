@@ -1,4 +1,4 @@
-// The reference in docs/operations.md names exactly the fields and log events that exist.
+// The reference in docs/reference/fields.md names exactly the fields and log events that exist.
 #include "tests/process/real_cluster.hpp"
 
 #include <nlohmann/json.hpp>
@@ -11,7 +11,7 @@ using name_set = std::set<std::string>;
 
 /// Returns the names in backquotes in the first column of the tables under a `##` heading.
 name_set documented_under(const std::string& heading) {
-  std::ifstream manual{TROUPE_DOCS "/operations.md"};
+  std::ifstream manual{TROUPE_DOCS "/reference/fields.md"};
   name_set names;
   bool is_inside = false;
   for (std::string line; std::getline(manual, line);) {
@@ -37,10 +37,10 @@ void check_documented(const std::string& heading, const name_set& existing) {
   const auto documented = documented_under(heading);
   for (const auto& name : existing)
     CHECK_MESSAGE(std::ranges::any_of(documented, [&](const auto& each) { return stands_for(each, name); }),
-                  "docs/operations.md lacks ", name, " under ", heading);
+                  "docs/reference/fields.md lacks ", name, " under ", heading);
   for (const auto& name : documented)
     CHECK_MESSAGE(std::ranges::any_of(existing, [&](const auto& each) { return stands_for(name, each); }),
-                  "docs/operations.md lists ", name, " under ", heading, ", which does not exist");
+                  "docs/reference/fields.md lists ", name, " under ", heading, ", which does not exist");
 }
 
 /// Adds each name that follows `marker` in a line of code.

@@ -1,6 +1,6 @@
 /// \file
 /// When two replies to a command say the same. Most must be equal byte for byte. Where Redis promises no order, or
-/// draws by chance, or tells a time, less is asked for; so it is where docs/redis-clients.md names a difference.
+/// draws by chance, or tells a time, less is asked for; so it is for all in docs/reference/redis-differences.md.
 #pragma once
 
 #include "tests/redis/oracle.hpp"

@@ -108,12 +108,12 @@ TEST_CASE("What a scenario has on the disks when it begins is told as written be
 }
 
 TEST_CASE("The example of the page about scenarios is one") {
-  const auto page = content_of(std::filesystem::path{TROUPE_SCENARIOS} / "../../docs/simulator.md");
+  const auto page = content_of(std::filesystem::path{TROUPE_SCENARIOS} / "../../docs/reference/scenarios.md");
   const std::string fence = "```scenario\n";
   const auto begin = page.find(fence);
   REQUIRE(begin != page.npos);
   const auto text = page.substr(begin + fence.size(), page.find("\n```", begin) - begin - fence.size() + 1);
-  play_well(need(text, "docs/simulator.md"));
+  play_well(need(text, "docs/reference/scenarios.md"));
 }
 
 TEST_CASE("An expectation that fails says which line, when, and what was there instead") {

@@ -23,7 +23,7 @@ struct result {
 /// A line for each thing that was measured, for people.
 [[nodiscard]] std::string table_of(const result& of);
 
-/// One line of JSON for programs; docs/performance.md lists its fields.
+/// One line of JSON for programs; docs/reference/benchmarks.md lists its fields.
 [[nodiscard]] std::string json_of(const result& of);
 
 /// What did not go as asked, for the last line on stderr; nothing if all did.

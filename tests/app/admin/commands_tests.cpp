@@ -13,7 +13,7 @@
 
 using namespace troupe;
 
-TEST_CASE("docs/redis-clients.md lists every command that works, and no other") {
+TEST_CASE("docs/reference/commands.md lists every command that works, and no other") {
   std::map<std::string, std::string> groups;
   for (const auto& each : resp::all_commands().commands()) {
     auto name = std::string{each.name};
@@ -26,7 +26,7 @@ TEST_CASE("docs/redis-clients.md lists every command that works, and no other") 
   for (const auto& [group, commands] : groups)
     wanted += "| " + group + " | " + commands + " |\n";
   std::stringstream text;
-  text << std::ifstream{TROUPE_DOCS "/redis-clients.md"}.rdbuf();
+  text << std::ifstream{TROUPE_DOCS "/reference/commands.md"}.rdbuf();
   CHECK_MESSAGE(text.str().find(wanted + "\n") != std::string::npos, "it should say:\n", wanted);
 }
 
@@ -53,10 +53,10 @@ TEST_CASE("every row can be dispatched, and each subcommand has its container") 
   }
 }
 
-TEST_CASE("docs/adding-a-command.md quotes the real code") {
+TEST_CASE("docs/internals/adding-a-command.md quotes the real code") {
   std::stringstream manual;
   std::stringstream source;
-  manual << std::ifstream{TROUPE_DOCS "/adding-a-command.md"}.rdbuf();
+  manual << std::ifstream{TROUPE_DOCS "/internals/adding-a-command.md"}.rdbuf();
   source << std::ifstream{TROUPE_DOCS "/../app/commands/strings/strings.cpp"}.rdbuf();
   const auto text = manual.str();
   int quotes = 0;

@@ -75,7 +75,7 @@ TEST_CASE("The table names throughput, percentiles and what failed, and JSON has
 }
 
 TEST_CASE("The manual names every field of the JSON") {
-  std::ifstream file{std::string{TROUPE_DOCS} + "/performance.md"};
+  std::ifstream file{std::string{TROUPE_DOCS} + "/reference/benchmarks.md"};
   const std::string manual{std::istreambuf_iterator<char>{file}, {}};
   const auto settings = some_settings();
   auto run = one_second();
