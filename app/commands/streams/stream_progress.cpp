@@ -6,7 +6,7 @@ namespace troupe::commands {
 std::optional<std::int64_t> entries_read_with(const call& c, const kv::stream_value& stream,
                                               const kv::stream_value::group& group, kv::stream_id id) {
   const bool has_gap = c.has_level(feature::redis_7_2) ? group.last < stream.at(0).id || stream.has_gap_from(group.last)
-                                                    : stream.has_gap_from(id);
+                                                       : stream.has_gap_from(id);
   if (!group.read || has_gap)
     return stream.added_up_to(id);
   return static_cast<std::int64_t>(static_cast<std::uint64_t>(*group.read) + 1);
