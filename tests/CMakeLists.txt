@@ -103,7 +103,7 @@ add_test(NAME "Misuse of a replicated actor fails to compile, with a message tha
                  -I${PROJECT_SOURCE_DIR}/include -I${CAF_INCLUDE_DIR})
 set_tests_properties("Misuse of a replicated actor fails to compile, with a message that names the mistake"
                      PROPERTIES LABELS library)
-# By hand: docs/embedding.md has the command.
+# By hand: docs/reference/benchmarks.md has the command.
 add_executable(typed_requests EXCLUDE_FROM_ALL bench/typed_requests.cpp)
 target_link_libraries(typed_requests PRIVATE troupe_actors)
 target_precompile_headers(typed_requests REUSE_FROM troupe_actors)
@@ -182,6 +182,7 @@ if(TARGET troupe)
   add_subdirectory(browser)
   add_subdirectory(migration)
   add_subdirectory(modes)
+  add_subdirectory(manual)
 endif()
 
 function(troupe_script_test name)

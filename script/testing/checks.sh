@@ -5,7 +5,7 @@
 
 # The suites by their labels. Whatever has none of these labels runs with the suites in virtual time.
 with_server='clients|process|programs|hosts|redis|migration|modes|security|health|http|browser|native_client|sharded'
-with_sockets="$with_server|loop|links|embedding|library|examples|packaging"
+with_sockets="$with_server|loop|links|embedding|library|examples|packaging|manual"
 only_deeper='installed|released|full'
 
 cores=$(nproc)
