@@ -26,9 +26,9 @@ if(TROUPE_PROGRAM)
           PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ COMPONENT service EXCLUDE_FROM_ALL)
   install(FILES ${packaging}/sysusers.conf DESTINATION /usr/lib/sysusers.d RENAME troupe.conf COMPONENT service
           EXCLUDE_FROM_ALL)
-  install(FILES ${PROJECT_SOURCE_DIR}/docs/operations.md ${PROJECT_SOURCE_DIR}/docs/members.md
-                ${PROJECT_SOURCE_DIR}/docs/monitoring.md ${PROJECT_SOURCE_DIR}/docs/migration.md
-                ${packaging}/prometheus/alerts.yml ${packaging}/grafana/dashboard.json
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION /usr/share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL
+          PATTERN Doxyfile EXCLUDE)
+  install(FILES ${packaging}/prometheus/alerts.yml ${packaging}/grafana/dashboard.json
           DESTINATION /usr/share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL)
   install(CODE "execute_process(COMMAND python3 \"${packaging}/manuals.py\" \"$<TARGET_FILE:troupe>\"
                                         \"\$ENV{DESTDIR}/usr/share\" COMMAND_ERROR_IS_FATAL ANY)

@@ -1,4 +1,4 @@
-# A daily backup of the cluster in troupe.yaml, onto a volume of its own. See docs/migration.md.
+# A daily backup of the cluster in troupe.yaml, onto a volume of its own. See docs/operate/backup.md.
 # The user `default` administers from loopback only. So first run this command at a node, through kubectl port-forward:
 #
 #   ACL SETUSER backup on '>PASSWORD' +troupe|backup

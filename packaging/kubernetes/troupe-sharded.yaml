@@ -1,5 +1,5 @@
 # Six sharded Troupe nodes in three zones. Only its StatefulSet differs from troupe.yaml; apply one of the two.
-# They need the Secrets troupe-certificates and troupe-password: see docs/kubernetes.md.
+# They need the Secrets troupe-certificates and troupe-password: see docs/operate/kubernetes.md.
 
 # Gives each pod a name, such as troupe-0.troupe-nodes.
 apiVersion: v1
@@ -225,7 +225,7 @@ spec:
             timeoutSeconds: 4
           resources:
             requests: {cpu: 500m, memory: 2560Mi}
-            limits: {memory: 2560Mi} # Twice --max-memory and its margin, and the log: see docs/memory.md.
+            limits: {memory: 2560Mi} # Twice --max-memory and its margin, and the log: see docs/concepts/memory.md.
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

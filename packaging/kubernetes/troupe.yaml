@@ -1,4 +1,4 @@
-# Three Troupe nodes. They need the Secrets troupe-certificates and troupe-password: see docs/kubernetes.md.
+# Three Troupe nodes. They need the Secrets troupe-certificates and troupe-password: see docs/operate/kubernetes.md.
 
 # Gives each pod a name, such as troupe-0.troupe-nodes.
 apiVersion: v1
@@ -207,7 +207,7 @@ spec:
             timeoutSeconds: 4
           resources:
             requests: {cpu: 500m, memory: 2560Mi}
-            limits: {memory: 2560Mi} # Twice --max-memory and its margin, and the log: see docs/memory.md.
+            limits: {memory: 2560Mi} # Twice --max-memory and its margin, and the log: see docs/concepts/memory.md.
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

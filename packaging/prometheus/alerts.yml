@@ -1,5 +1,5 @@
 # Prometheus alert rules for Troupe. They expect one scrape job for each cluster, named troupe or troupe-SOMETHING.
-# docs/monitoring.md shows such a job.
+# docs/operate/monitor.md shows such a job.
 groups:
   - name: troupe
     rules:

@@ -111,7 +111,7 @@ finish() {
     cat "$TEST_NOTES/phases"
     echo "$(minutes $SECONDS)  total"
     cat "$TEST_NOTES"/{skipped,failed}
-    [ "$(count skipped)" = 0 ] || echo "$(count skipped) skipped; docs/testing.md lists the causes"
+    [ "$(count skipped)" = 0 ] || echo "$(count skipped) skipped; docs/internals/testing.md lists the causes"
     echo "$(count passed) passed, $(count failed) failed"
   fi
   exit $(($(count failed) != failed_at_start))

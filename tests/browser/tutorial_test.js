@@ -1,4 +1,4 @@
-// Types the commands of docs/tutorial.md into one shell, on other ports, and compares what they print.
+// Types the commands of docs/start/first-cluster.md into one shell, on other ports, and compares what they print.
 'use strict';
 const assert = require('node:assert/strict');
 const {spawn} = require('node:child_process');
@@ -29,7 +29,7 @@ function startShell(t) {
 }
 
 test('The tutorial\'s commands work, and the page shows what it describes', async t => {
-  const written = fs.readFileSync(path.join(repository, 'docs/tutorial.md'), 'utf8'), port = /\b7[012]0\d\b/g;
+  const written = fs.readFileSync(path.join(repository, 'docs/start/first-cluster.md'), 'utf8'), port = /\b7[012]0\d\b/g;
   const named = [...new Set(written.match(port))], free = await freePorts(PORTS.tutorial, named.length);
   const text = written.replace(port, each => free[named.indexOf(each)]);
   const steps = [...text.matchAll(/^```console\n(.*?)^```/gms)].flatMap(block => block[1].split(/^\$ /m).slice(1));

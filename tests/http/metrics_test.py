@@ -11,7 +11,7 @@ from nodes import PATIENCE, TOP, NodesTest, eventually, free_port, get, troupe
 
 RULES = TOP / "packaging/prometheus/alerts.yml"
 DASHBOARD = TOP / "packaging/grafana/dashboard.json"
-MANUAL = TOP / "docs/monitoring.md"
+MANUAL = TOP / "docs/reference/metrics.md"
 
 
 def promtool(*words, text=None):

@@ -42,6 +42,7 @@ install_packages() {
 install_packages
 troupe=$machine/usr/bin/troupe settings=$machine/etc/troupe/node.toml
 grep -q PUC-Rio "$machine/usr/share/doc/troupe/licences/liblua5.1-0-dev.copyright" || fail "Lua's licence is missing"
+[ -s "$machine/usr/share/doc/troupe/operate/backup.md" ] || fail "the manual is missing"
 for package in "$program" "$development"; do
   [ "troupe $(dpkg-deb --field "$package" Version)" = "$("$troupe" --version)" ] || fail "$package has another version than the program"
 done

@@ -1,4 +1,4 @@
-"""Plays the manifest's own command line and probes, and the commands of docs/kubernetes.md."""
+"""Plays the manifest's own command line and probes, and the commands of docs/operate/kubernetes.md."""
 
 import itertools
 import json
@@ -28,7 +28,7 @@ NUMBERS = itertools.count(2)
 
 def documented(heading, block=0):
     """Returns a block of commands under a heading of the manual."""
-    section = (TOP / "docs/kubernetes.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
+    section = (TOP / "docs/operate/kubernetes.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
     return re.findall(r"(?:^    .*\n)+", section, re.MULTILINE)[block]
 
 
