@@ -106,7 +106,7 @@ private:
   static std::string what_is_left(const examined_directory& one) {
     if (one.copy.last)
       return "its data can be had up to " + position_in_words(*one.copy.last)
-          + "; what it had behind that, if anything, only another copy can have.";
+          + "; later entries are lost, unless another copy has them.";
     return one.log.ends.empty()
         ? "nothing of its data can be had."
         : "nothing of its data can be had: its log goes on behind a snapshot that is missing or damaged.";
