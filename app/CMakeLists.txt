@@ -5,7 +5,8 @@ set(actors server/gateway.cpp server/socket_gateway.cpp server/node_stores.cpp s
            cli/node_command.cpp cli/sim/clients_of.cpp cli/sim/sim_command.cpp
            cli/sim/scenario_command.cpp cli/sim/bench.cpp workloads/served/served_workload.cpp
            workloads/served/redis_connections.cpp workloads/served/simulated_nodes.cpp
-           cli/play/narrator.cpp cli/play/recorder.cpp cli/play/session.cpp cli/play/play_command.cpp)
+           cli/play/narrator.cpp cli/play/recorder.cpp cli/play/session.cpp cli/play/play_command.cpp
+           cli/play/client_view.cpp cli/play/harm_watch.cpp cli/play/lessons.cpp cli/play/static_page.cpp)
 set(program cli/main.cpp cli/large_buffers.cpp)
 # The command line.
 file(GLOB tools CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} cli/*.cpp cli/cert/*.cpp cli/members/*.cpp
@@ -60,11 +61,11 @@ target_link_libraries(troupe_app_workloads PUBLIC troupe_client INTERFACE $<LINK
 troupe_unity_by_folder(troupe_app_workloads)
 
 include(cli/play/embed.cmake)
-troupe_embed_lessons(${CMAKE_CURRENT_BINARY_DIR}/lessons.cpp)
+troupe_embed_lessons(${CMAKE_CURRENT_BINARY_DIR}/lesson_files.cpp)
 set(playing ${actors})
 list(FILTER playing INCLUDE REGEX "^cli/play/")
 list(REMOVE_ITEM actors ${playing})
-add_library(troupe_app_play STATIC ${playing} ${CMAKE_CURRENT_BINARY_DIR}/lessons.cpp)
+add_library(troupe_app_play STATIC ${playing} ${CMAKE_CURRENT_BINARY_DIR}/lesson_files.cpp)
 target_link_libraries(troupe_app_play PUBLIC troupe_app_cli troupe_stage PRIVATE nlohmann_json::nlohmann_json)
 target_precompile_headers(troupe_app_play REUSE_FROM troupe_actors)
 

@@ -76,6 +76,7 @@ void note_failed_assertion(const failed_assertion& what) {
   auto words = to_string(what);
   if (*assertions.playing != nobody)
     words = "node " + std::to_string(assertions.playing->value()) + " stops, having found a " + words;
+  assertions.judge->tolerates = nullptr;
   assertions.judge->fail(words);
   actor_plays::drop_output();
   throw story_failed{words};
@@ -228,8 +229,10 @@ bool stage_runtime::step() {
   if (after_message)
     after_message();
   ++steps_;
-  if (++steps_at_this_instant_ > too_many_steps)
+  if (++steps_at_this_instant_ > too_many_steps) {
+    verdict_.tolerates = nullptr;
     verdict_.fail("messages go round in a circle: two million at one instant");
+  }
   verdict_.demand();
   while (!on_step_.empty() && on_step_.begin()->first <= steps_) {
     engine_->played = nobody;

@@ -8,7 +8,8 @@ class ClusterMap {
     this.svg = svg;
     this.places = new Map();
     [this.links, this.messages, this.nodes] = [shape('g', {}), shape('g', {}), shape('g', {})];
-    svg.append(this.links, this.messages, this.nodes);
+    this.client = shape('g', {class: 'client'});
+    svg.append(this.client, this.links, this.messages, this.nodes);
   }
 
   /// nodes: [{id, role, term, trouble, timer from 0 to 1}]. linkOf(from, to) returns {isDown, isUnknown, label}.
@@ -26,6 +27,17 @@ class ClusterMap {
         shape('g', {class: m.isReply ? 'message reply' : 'message', 'data-message': m.id ?? '',
                     transform: `translate(${this.along(m.from, m.to, m.progress)})`},
               shape('circle', {r: m.letter ? 7.5 : 3}), shape('text', {}, m.letter ?? '')), m.term)));
+  }
+
+  /// Draws the client in the top left corner, after `show`. request: {node, words, result}, or undefined.
+  showClient(request) {
+    const view = this.svg.viewBox.baseVal, {width, height} = ClusterMap.BOX, node = this.places.get(request?.node);
+    if (this.places.size <= 2) Object.assign(view, {y: view.y - height, height: view.height + height}); // No corner is free.
+    const x = view.x + width / 2 + 2, y = view.y + height / 2 + 2;
+    refresh(this.client, [shape('path', {d: node ? `M${x} ${y} L${node}` : ''}),
+                          shape('rect', {x: x - width / 2, y: y - height / 2, width, height}),
+                          ...(request ? ['client', request.words, request.result] : ['', 'client', ''])
+                              .map((words, i) => shape('text', {x, y: y + 14 * (i - 1)}, words))]);
   }
 
   place(ids) {

@@ -1,8 +1,8 @@
 'use strict';
-const token = $('token').textContent;
-document.body.className = token ? 'play' : isLive ? 'live' : 'run';
-if (token) {
-  new Play(token).start();
+const token = $('token').textContent, exported = JSON.parse($('exported').textContent || 'null');
+document.body.className = token || exported ? 'play' : isLive ? 'live' : 'run';
+if (token || exported) {
+  new Play(token, exported).start();
 } else if (isLive) {
   new LiveView().start();
 } else {

@@ -4,27 +4,40 @@
 class Play {
   static NANOSECONDS = 1e4; // Of virtual time, for each real millisecond and unit of speed.
 
-  constructor(token) {
-    this.run = new PlayRun(token, share => {
-      Object.assign($('story').lastChild, {hidden: share === null, value: share ?? 0});
+  constructor(token, exported) {
+    this.run = new PlayRun(token, exported, share => {
+      Object.assign($('loading'), {hidden: share === null, value: share ?? 0});
       if (share !== null) $('hint').textContent = 'Replaying the run up to here\u2026';
     });
     this.map = new ClusterMap($('cluster'));
-    this.logs = new LogTable($('log-table'));
+    this.logs = new LogTable($('log-table'), [['commit', 'committed'], ['values', 'values']]);
     this.actions = new ActionPanel(this);
     Object.assign(this, {index: 0, time: 0, direction: 0, inside: null, queue: Promise.resolve(), waiting: 0});
   }
 
   start() {
-    bindControls(this);
+    bindControls(this, true);
     for (const [id, words, title] of [['turn-back', '\u21e4 note', 'Previous note (Page Up)'], ['turn-on', 'note \u21e5', 'Next note (Page Down)']])
       Object.assign($(id), {textContent: words, title});
-    $('lesson').addEventListener('change', ({target: {selectedIndex}}) => this.open('open ' + selectedIndex));
-    $('by-hand').addEventListener('click', () => this.open('rewind 0 0'));
+    $('lesson').addEventListener('change', ({target: {selectedIndex}}) => this.open(() => this.loadLesson(selectedIndex, false)));
+    $('bug').addEventListener('click', () => this.open(() => this.loadLesson(this.run.lesson, !this.run.hasBug)));
+    document.addEventListener('keydown', e => {
+      if (e.key.toLowerCase() !== 'b' || e.ctrlKey || e.metaKey || e.altKey || $('bug').hidden) return;
+      e.preventDefault();
+      $('bug').click();
+    });
+    $('split').addEventListener('click', () => this.split());
+    $('mend').addEventListener('click', () => this.act('heal network'));
+    $('by-hand').addEventListener('click', () => this.open(() => this.run.ask('rewind 0 0')));
     $('add-node').addEventListener('click', () => this.act('add ' + this.run.worldAt(this.index).outside[0].id));
     $('save').addEventListener('click', () => this.enqueue(() => this.save()));
     addEventListener('resize', () => this.enqueue(() => {}));
-    this.open('show');
+    addEventListener('hashchange', () => this.openAddress());
+    this.openAddress();
+  }
+
+  get lesson() {
+    return this.run.lessons[this.run.lesson];
   }
 
   get end() {
@@ -51,13 +64,41 @@ class Play {
     return this.queue;
   }
 
-  open(request) {
+  /// `load` replaces the run. The page then goes to a note, counted from 1.
+  open(load, note = 1) {
     this.pause();
     this.enqueue(async () => {
-      await this.run.ask(request);
+      this.hasAddress = false;
+      await load();
       this.ownFrom = Infinity; // The first frame that the student has caused.
-      this.moveTo(this.run.frames.findIndex(frame => frame.note));
+      this.inside = this.lesson.inside;
+      this.moveTo(this.run.notes[note - 1] ?? this.run.notes[0] ?? 0);
     });
+  }
+
+  async loadLesson(number, wantsBug) {
+    await this.run.open(number, wantsBug && Boolean(this.run.lessons[number].bug));
+    this.hasAddress = true;
+  }
+
+  /// An address is #LESSON, then /bug or nothing, then /NOTE or nothing. Without one, a server shows its present run.
+  openAddress() {
+    const [name, ...rest] = location.hash.slice(1).split('/'), {run} = this;
+    const find = () => run.lessons.findIndex(each => encodeURIComponent(each.name) === name);
+    this.open(async () => {
+      if (!run.exported) await run.ask('show');
+      if (find() >= 0 || run.exported) await this.loadLesson(Math.max(0, find()), rest[0] === 'bug');
+    }, Number(rest.at(-1)));
+    if (name) this.enqueue(() => {
+      if (find() < 0) throw new Error(`There is no lesson "${name}". Choose one above.`);
+    });
+  }
+
+  /// A run that the student has changed has no address, so loading the page again keeps it.
+  showAddress() {
+    const {hasBug, notes} = this.run, note = countBefore(notes, index => index <= this.index);
+    const hash = this.hasAddress ? '#' + [encodeURIComponent(this.lesson.name), hasBug && 'bug', note].filter(Boolean).join('/') : '';
+    if (hash !== location.hash) history.replaceState(null, '', location.href.split('#')[0] + hash);
   }
 
   /// An action in the past drops what came later.
@@ -65,8 +106,15 @@ class Play {
     this.enqueue(async () => {
       if (!this.isAtEnd) await this.run.ask(`rewind ${this.run.frames[this.index].lines} ${this.time}`);
       this.ownFrom = Math.min(this.ownFrom, this.end + 1);
+      this.hasAddress = false;
       await this.run.ask('act ' + line).finally(() => this.moveTo(this.end));
     });
+  }
+
+  split() {
+    const rank = node => node.role === 'leader' ? node.term : 0;
+    const nodes = this.run.worldAt(this.index).nodes.sort((a, b) => rank(b) - rank(a));
+    this.act('partition ' + nodes.slice(0, Math.max(1, (nodes.length - 1) >> 1)).map(node => node.id).join(', '));
   }
 
   lookInside(id) {
@@ -113,11 +161,11 @@ class Play {
   async advance(span) {
     const {run} = this, time = Math.max(0, this.time + span);
     const note = this.direction > 0 ? run.frames.findIndex((frame, i) => i > this.index && frame.note && frame.t <= time) : -1;
-    if (note < 0 && time > run.now) await run.ask('run ' + time);
+    if (note < 0 && time > run.now && !run.isRecording) await run.ask('run ' + time);
     this.time = Math.min(time, run.now);
     this.index = countBefore(run.frames, frame => frame.t <= this.time) - 1;
     if (note >= 0) this.moveTo(note);
-    if (note >= 0 || (this.direction < 0 ? time === 0 : run.ending && this.isAtEnd)) this.pause();
+    if (note >= 0 || (this.direction < 0 ? time === 0 : (run.ending || run.isRecording) && this.isAtEnd)) this.pause();
   }
 
   /// Goes to the next frame that `isWanted`. With `runsOn`, the world may run for that, but not for long.
@@ -136,7 +184,7 @@ class Play {
 
   step(direction) {
     this.seek(direction, frame => frame.note || frame.line || frame.captions || frame.sendsNews
-                                  || frame.mail?.some(([id]) => id === this.inside), true);
+                                  || frame.mail?.some(([id]) => id === this.inside), !this.run.isRecording);
   }
 
   turn(direction) {
@@ -151,19 +199,26 @@ class Play {
   // ---- Drawing -------------------------------------------------------------------------------------------------------
 
   draw() {
-    const {run, time} = this, world = run.worldAt(this.index), {nodes} = world;
+    const {run, time} = this, world = run.worldAt(this.index), {nodes, harm} = world;
     const newest = Math.max(...nodes.map(node => node.role === 'leader' ? node.term : 0));
-    const troubleOf = node => node.hangs ? 'disk hangs' : node.isLeaving ? 'leaving' : node.role === 'leader' && node.term < newest ? 'deposed, unaware' : '';
-    this.map.show(nodes.map(node => ({...node, trouble: troubleOf(node), timer: Math.max(0, node.timesOutAt - time) / run.longestTimeout})),
+    const troubleOf = node => node.id === harm?.node ? harm.label
+        : node.hangs ? 'disk hangs' : node.isLeaving ? 'leaving' : node.role === 'leader' && node.term < newest ? 'deposed, unaware' : '';
+    this.map.show(nodes.map(node => ({...node, trouble: troubleOf(node), timer: Math.max(0, node.timesOutAt - time) / this.lesson.longestTimeout})),
                   (from, to) => ({isDown: world.cuts.includes(`${from}-${to}`)}));
+    this.map.showClient(world.requests[0]);
     this.map.showMessages(world.flights.map(one => ({
       ...one, isReply: one.words.includes(' reply:'), progress: 0.08 + 0.84 * (time - one.sent) / Math.max(1, one.arrives - one.sent),
       letter: one.words.includes('heartbeat') ? 'H' : {R: 'V', A: 'E', I: 'S'}[one.words[0]] ?? one.words[0]})));
-    this.logs.show(nodes.map(node => ({commit: null, applied: null, ...node, isGone: node.role === 'down'})));
+    this.logs.show(nodes.map(node => ({commit: null, applied: null, ...node, isGone: node.role === 'down'})),
+                   {labels: run.entries, lost: harm});
     this.drawTable(nodes, nodes.find(node => node.role === 'leader' && node.term === newest));
     this.actions.show(world);
     InsideView.show(nodes.find(node => node.id === this.inside), run.frames, this.index);
-    this.drawStory();
+    StoryView.show(this, world);
+    this.showAddress();
+    $('lesson-tools').hidden = run.isRecording;
+    $('split').disabled = nodes.length < 2;
+    $('mend').disabled = !world.cuts.length;
     Object.assign($('add-node'), {disabled: !world.outside.length, title: world.outside.length ? '' : 'This run has no spare node'});
     Object.assign($('position'), {max: this.end, value: this.index, ariaValueText: PlayRun.timeInWords(time)});
     $('clock').textContent = PlayRun.timeInWords(time);
@@ -183,24 +238,5 @@ class Play {
       element('tbody', '', ...nodes.map(node => element('tr', '', element('th', '', node.id),
           ...Object.values(columns).map(read => element('td', '', read(node) ?? '\u2013'))))),
     ]);
-  }
-
-  drawStory() {
-    const {lessons, lesson, captions, frames} = this.run, {lastNote} = frames[this.index];
-    const say = (id, words) => refresh($(id), [new Text(words)]), about = lessons[lesson].about.split('\n').slice(1).join(' ');
-    refresh($('lesson'), lessons.map(each => new Option(each.about.split('\n')[0] || each.name, each.name)));
-    if (this.waiting === 1) $('lesson').selectedIndex = lesson;
-    say('about', lastNote ? about : '');
-    const isOutdated = lastNote && this.index >= this.ownFrom;
-    say('note', (isOutdated ? 'You have taken over: see the events. The last note was: ' : '') + (lastNote ?? about));
-    $('note').classList.toggle('word', Boolean(isOutdated));
-    say('hint', this.isAtEnd ? 'Your turn: this is the running cluster.'
-                             : 'This is the recording. Press play to go on. If you act here, the run goes your way instead.');
-    const count = countBefore(captions, each => each.index <= this.index);
-    refresh($('event-list'), captions.slice(Math.max(0, count - 100), count).reverse().map(({index, t, words}) => {
-      const item = eventItem(PlayRun.timeInWords(t), words);
-      item.classList.toggle('present', index === captions[count - 1].index);
-      return item;
-    }));
   }
 }

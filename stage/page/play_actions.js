@@ -2,7 +2,7 @@
 'use strict';
 
 class ActionPanel {
-  /// `play` has `pause`, `act` and `lookInside`.
+  /// `play` has `run`, `pause`, `act` and `lookInside`.
   constructor(play) {
     this.play = play;
     this.key = '';
@@ -20,8 +20,9 @@ class ActionPanel {
     });
     document.addEventListener('keydown', e => {
       if (!/^[1-9]$/.test(e.key) || e.ctrlKey || e.metaKey || e.altKey) return;
+      e.preventDefault();
       this.choose('node ' + e.key);
-      $('actions').focus(); // Not a button, so that Space still plays.
+      $('actions').focus();
     });
   }
 
@@ -61,7 +62,7 @@ class ActionPanel {
       const button = row.children[i] ?? row.appendChild(element('button'));
       refresh(button, [new Text(label)]);
       button.dataset.line = button.title = line;
-      button.disabled = Boolean(isDisabled);
+      button.disabled = Boolean(isDisabled || (line && this.play.run.isRecording));
     });
   }
 }

@@ -2,7 +2,8 @@
 'use strict';
 
 /// Connects the toolbar and its keys with the `turn`, `step`, `toggle` and `jump` of a player.
-function bindControls(player) {
+/// With `ownsKeys`, a menu or button with the focus does not get these keys. Enter, Up and Down still work there.
+function bindControls(player, ownsKeys) {
   const actions = {
     'turn-back': () => player.turn(-1), 'step-back': () => player.step(-1), rewind: () => player.toggle(-1),
     play: () => player.toggle(1), 'step-on': () => player.step(1), 'turn-on': () => player.turn(1),
@@ -12,11 +13,12 @@ function bindControls(player) {
   document.addEventListener('keydown', e => {
     const id = {ArrowLeft: 'step-back', ArrowRight: 'step-on', PageUp: 'turn-back', PageDown: 'turn-on',
                 ' ': e.shiftKey ? 'rewind' : 'play'}[e.key];
-    const isTaken = e.target.closest(e.key === ' ' ? '#find, select, button, summary' : '#find, select');
+    const isTaken = !ownsKeys && e.target.closest(e.key === ' ' ? '#find, select, button, summary' : '#find, select');
     if (!id || isTaken || e.ctrlKey || e.metaKey || e.altKey) return;
     e.preventDefault();
     actions[id]();
   });
+  if (ownsKeys) document.addEventListener('keyup', e => e.key === ' ' && e.preventDefault()); // Firefox clicks on release.
 }
 
 class Player {

@@ -73,13 +73,16 @@ private:
                                     "keep-entries",
                                     "no-op",
                                     "state-hash",
+                                    "keys",
+                                    "bug",
+                                    "inside",
                                     "log",
                                     "term"};
-    static const word_list times{"at", "then", "after", "repeat", "end"};
+    static const word_list times{"at", "then", "after", "repeat", "end", "with-bug", "without-bug"};
     const auto first = std::string{line_.next()};
     if (std::find(times.begin(), times.end(), first) != times.end()) {
       has_begun_ = true;
-      read_timed(first);
+      first.ends_with("-bug") ? read_one_way(first) : read_timed(first);
     } else if (std::find(headings.begin(), headings.end(), first) != headings.end()) {
       if (has_begun_)
         wrong("\"" + first + "\" belongs to the heading, before the first line with a time");
@@ -87,7 +90,7 @@ private:
         wrong("\"nodes\" comes first");
       has_heading_ = true;
       caption_.clear();
-      if (first != "seed")
+      if (first != "seed" && first != "bug")
         story_.heading += first + ' ' + line_.peek_rest() + '\n';
       read_heading(first);
     } else {
@@ -105,6 +108,12 @@ private:
       knobs.nodes = line_.need_number("how many nodes", 1, 15);
     else if (what == "seed")
       story_.seed = line_.need_number("a seed");
+    else if (what == "keys")
+      story_.keys = line_.need_number("how many keys", 1, 5);
+    else if (what == "bug")
+      read_bug();
+    else if (what == "inside")
+      story_.inside = peer_id{line_.need_number("a node", 1, knobs.nodes)};
     else if (what == "spares")
       knobs.spares = line_.need_number("how many of the nodes", 0, knobs.nodes - 1);
     else if (what == "latency")
@@ -134,6 +143,12 @@ private:
       peers.state_hash_entries = need_on_or_off() ? peer_options{}.state_hash_entries : 0;
     else
       read_past(what == "log");
+  }
+
+  void read_bug() {
+    if (line_.peek().empty())
+      line_.expected("the name of a mutant");
+    story_.bug = line_.next();
   }
 
   void read_read_lease() {
@@ -250,6 +265,16 @@ private:
       s.what = read_fault(verb);
     line_.need_end();
     story_.scenes.push_back(std::move(s));
+  }
+
+  // Such a line cannot act, so both runs have the same actions.
+  void read_one_way(const std::string& way) {
+    if (story_.bug.empty())
+      wrong(in_quotes(way) + " needs a \"bug\" in the heading");
+    if (line_.peek() != "expect" && line_.peek() != "wait")
+      line_.expected("\"expect\" or \"wait\"");
+    read_timed("then");
+    story_.scenes.back().with_bug = way == "with-bug";
   }
 
   void end_repeat() {

@@ -83,6 +83,7 @@ struct expectation {
     operations,
     quantity,
     log,
+    event, ///< `events` have been shown in this order: `count` times, or at least once.
     seen ///< `word` is a mark of coverage.hpp that was met.
   };
   enum class measure : std::uint8_t { term, commit, log_bytes };
@@ -101,6 +102,7 @@ struct expectation {
   std::vector<term_number> terms; ///< Of a log's entries.
   bool and_more = false;          ///< The log may go on.
   std::string word;
+  std::vector<std::string> events; ///< Parts of captions.
 };
 
 /// One line of a story.
@@ -112,6 +114,7 @@ struct scene {
   std::variant<scene_fault, scene_healing, scene_question, scene_naming, expectation, scene_order, scene_interception>
       what;
   std::string caption = {}; ///< The comment above it, in one line.
+  std::optional<bool> with_bug = {}; ///< If set, it is played only with the scenario's bug, or only without.
 };
 
 struct scenario {
@@ -120,7 +123,10 @@ struct scenario {
   std::optional<std::uint64_t> seed;
   stage_knobs knobs;
   duration latency{};
-  std::string heading;      ///< Its lines of settings, without the seed.
+  std::string heading;      ///< Its lines of settings, without the seed and the bug.
+  std::string bug;          ///< The mutant that `troupe play` can switch on. May be empty.
+  peer_id inside;           ///< The node whose actors `troupe play` shows, or nobody.
+  std::uint64_t keys = 3;   ///< How many keys `write` and `read` choose from.
   bool clients_ask = false; ///< Besides what the story asks.
   struct past {
     std::optional<term_number> term;
@@ -146,6 +152,9 @@ public:
   virtual ~scenario_player() = default;
   /// Waits until the line is due, and executes it. Throws `story_failed`.
   virtual void play(const scene& line) = 0;
+
+  /// The captions so far. Only `troupe play` has them; without them `expect event` is skipped.
+  const std::vector<std::string>* captions = nullptr;
 };
 
 [[nodiscard]] std::unique_ptr<workload> make_scenario_workload(const stage_knobs& knobs);

@@ -19,6 +19,19 @@ void read_mark(line_of_words& line, expectation& e) {
     wrong("nothing is called " + in_quotes(e.word) + "; " + choices(e.word, all));
 }
 
+void read_expected_events(line_of_words& line, expectation& e) {
+  e.what = expectation::subject::event;
+  do {
+    if (line.peek().empty())
+      line.expected("a part of a caption, in quotes");
+    e.events.emplace_back(line.next());
+  } while (line.take(","));
+  if (line.is_over())
+    return;
+  e.count = line.need_number("how many times");
+  line.need("times");
+}
+
 void read_operations(line_of_words& line, expectation& e) {
   using outcome = expectation::outcome;
   e.what = expectation::subject::operations;
@@ -53,7 +66,7 @@ void read_quantity(line_of_words& line, expectation& e) {
     wrong("nothing can be expected of " + in_quotes(word) + "; "
           + choices(word,
                     {"leader", "no leader", "same leader", "agreement", "all", "none", "log", "seen", "term", "commit",
-                     "log-bytes"}));
+                     "log-bytes", "event"}));
   e.comparison = line.next();
   static const word_list comparisons{"=", "!=", "<", "<=", ">", ">="};
   if (std::find(comparisons.begin(), comparisons.end(), e.comparison) == comparisons.end())
@@ -109,6 +122,9 @@ expectation read_expectation(line_of_words& line, const known_nodes& known, bool
     line.need(":");
     e.terms = need_terms(line);
     e.and_more = line.take("...");
+  } else if (line.take("event")) {
+    read_expected_events(line, e);
+    return e; // It takes no time, so a run that skips it is the same run.
   } else if (line.take("seen")) {
     e.what = subject::seen;
     read_mark(line, e);

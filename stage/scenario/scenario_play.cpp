@@ -261,7 +261,7 @@ private:
   }
 
   workload::request next_request(operation what) {
-    const auto key = "k" + std::to_string(chance_.below(3));
+    const auto key = "k" + std::to_string(chance_.below(story_.keys));
     if (what == operation::query)
       return {what, "get " + key, "get " + key};
     const auto words = "s" + std::to_string(++values_);
@@ -329,12 +329,21 @@ private:
     case subject::operations: return trouble_with_operations(e);
     case subject::quantity: return trouble_with_quantity(e, seen);
     case subject::log: return trouble_with_logs(e);
+    case subject::event: return captions != nullptr ? trouble_with_events(e) : "";
     case subject::seen: break;
     }
     for (std::size_t mark = 0; mark < sometimes_count; ++mark)
       if (name_of(static_cast<sometimes>(mark)) == e.word)
         return if_not(world_.marks().of(static_cast<sometimes>(mark)) > 0, "that was not seen");
     return "that is unknown";
+  }
+
+  std::string trouble_with_events(const expectation& e) const {
+    std::size_t found = 0;
+    for (const auto& each : *captions)
+      found += each.find(e.events[found % e.events.size()]) != each.npos ? 1 : 0;
+    const auto times = found / e.events.size();
+    return (e.count ? times == *e.count : times > 0) ? "" : "that has happened " + std::to_string(times) + " times";
   }
 
   std::string trouble_with_agreement(const cluster& seen, const std::string& who) {
@@ -476,7 +485,8 @@ run_result play_scenario(const scenario& story, std::uint64_t seed, bool tells) 
   return play(seed, options, make_scenario_workload, [&](stage_world& world) {
     const auto lines = begin_scenario(story, world, seed);
     for (const auto& each : story.scenes)
-      lines->play(each);
+      if (!each.with_bug.value_or(false))
+        lines->play(each);
   });
 }
 

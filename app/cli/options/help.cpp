@@ -56,6 +56,7 @@ The nodes are the production actors on a virtual clock. A run has at most 9 node
 examples
   troupe play
   troupe play --scenario my-run.scenario
+  troupe play --export lessons
 
 exit codes
   0  ended by SIGINT or SIGTERM

@@ -14,27 +14,45 @@ namespace troupe::playing {
 /// Returns a message with the fields of the paper's Figure 2.
 [[nodiscard]] std::string in_papers_words(const peer_message& message);
 
-/// Follows one life of one peer. The peer's log lines add elections and snapshots: see `event_in_words`.
+/// Follows one life of one peer. It describes what the peer has done, so it is also right about a peer with a bug.
 class narrator {
 public:
-  explicit narrator(const raft& peer);
-
-  /// The peer is about to handle `message`. Returns a caption, which may be empty.
-  [[nodiscard]] std::string before(const raft& peer, const peer_message& message);
-  /// The peer has handled any message.
+  /// The peer is about to handle a message. `message` is set if that comes from another peer.
+  void before(const raft& peer, std::optional<peer_message> message);
+  /// The peer logs a line meanwhile.
+  void note_line(std::string_view line) { lines_.emplace_back(line); }
+  /// The peer has handled the message. Returns captions, in the order in which the code acts.
   [[nodiscard]] std::vector<std::string> after(const raft& peer);
 
 private:
-  [[nodiscard]] std::string about_commit(const raft& peer);
+  template <class Message>
+  [[nodiscard]] const Message* handled() const {
+    return message_ ? std::get_if<Message>(&*message_) : nullptr;
+  }
 
-  std::string name_;
-  std::optional<peer_id> pre_candidate_; ///< Whose request it is handling.
-  term_number term_;
-  term_number led_term_; ///< 0 unless it leads.
+  // Each returns the words behind the node's name, or nothing.
+  [[nodiscard]] std::string about_term(const raft_state& state) const;
+  [[nodiscard]] std::string about_line(const raft_state& state, std::string_view line) const;
+  [[nodiscard]] std::string about_vote(const raft& peer, const request_vote& request) const;
+  [[nodiscard]] std::string about_request(const raft& peer) const;
+  [[nodiscard]] std::string about_own_commit(const raft& peer);
+  [[nodiscard]] std::string about_own_entries(const raft_state& state) const;
+
+  std::optional<peer_message> message_;
+  std::vector<std::string> lines_;
+  std::string append_words_; ///< What the peer is about to do with an AppendEntries.
+  bool has_conflict_ = false;
+  instant heard_leader_at_;
+  log_position held_back_; ///< The last entry that was on a majority and not committed, with the leader's term.
+
+  // The peer before the message.
+  hard_state vote_;
+  bool was_leader_ = false;
   log_index last_;
   log_index commit_;
-  log_position held_back_; ///< The last entry that was on a majority and not committed, with the leader's term.
   configuration members_;
+  std::size_t held_messages_ = 0;
+  std::uint64_t dropped_replies_ = 0;
 };
 
 } // namespace troupe::playing

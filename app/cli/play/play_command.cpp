@@ -1,14 +1,16 @@
 // The page sends `POST /play?RUN KNOWN VERB ...`, percent-encoded. It has KNOWN frames of the run with the number RUN.
 // Times are in nanoseconds. Each reply has the frames that the page lacks.
 //
-//     show | open LESSON | rewind LINES TIME | run TIME | step | act WORDS | save
+//     show | open LESSON [bug] | rewind LINES TIME | run TIME | step | act WORDS | save
+//
+// `recording LESSON` returns the recorded run with that lesson's bug, and changes nothing.
 #include "app/cli/play/play_command.hpp"
 
 #include "actors/logging.hpp"
 #include "actors/tls/secrets.hpp"
-#include "app/cli/options/plain_text.hpp"
 #include "app/cli/play/lessons.hpp"
 #include "app/cli/play/session.hpp"
+#include "app/cli/play/static_page.hpp"
 #include "app/cli/stop_signals.hpp"
 #include "app/http/service.hpp"
 #include "stage/page/page.hpp"
@@ -42,7 +44,7 @@ std::string percent_decoded(std::string_view query) {
 class play_server {
 public:
   /// It begins with the first of `lessons`.
-  explicit play_server(std::vector<scenario> lessons) : lessons_{std::move(lessons)} {
+  explicit play_server(std::vector<lesson> lessons) : lessons_{std::move(lessons)} {
     std::random_device dice;
     token_ = to_string(draw_uuid(dice));
   }
@@ -65,8 +67,12 @@ public:
     std::string verb;
     if (!(words >> run >> known >> verb))
       return http::text_response(400, "the request is malformed");
+    if (std::size_t number = 0; verb == "recording")
+      return words >> number && number < lessons_.size() && !lessons_[number].recording.empty()
+          ? http::response{200, std::string{lessons_[number].recording}, "application/json"}
+          : http::text_response(404, "there is no such recording");
     if (!session_)
-      open(lessons_.front());
+      open(lessons_.front().story, false);
     auto reply = nlohmann::json::object();
     if (verb == "open" || (run == run_ && known == session_->frames().size() && session_->is_loaded()))
       execute(verb, words, reply);
@@ -79,9 +85,9 @@ public:
   }
 
 private:
-  void open(scenario story) {
+  void open(scenario story, bool with_bug) {
     session_.reset();
-    session_ = std::make_unique<session>(std::move(story));
+    session_ = std::make_unique<session>(std::move(story), with_bug);
     ++run_;
   }
 
@@ -91,9 +97,9 @@ private:
     if (std::string rest; verb == "act" && std::getline(words, rest, '\0'))
       reply["error"] = session_->act(rest);
     else if (verb == "open" && words >> number && number < lessons_.size())
-      open(lessons_[lesson_ = number]);
+      open(lessons_[lesson_ = number].story, words >> rest && rest == "bug" && lessons_[number].has_live_bug());
     else if (verb == "rewind" && words >> number >> time)
-      open(session_->up_to(number, duration{time}));
+      open(session_->up_to(number, duration{time}), session_->has_bug());
     else if (verb == "run" && words >> time)
       session_->run_to(duration{time});
     else if (verb == "step")
@@ -105,40 +111,20 @@ private:
   }
 
   http::response describe(nlohmann::json reply, std::size_t known) {
-    reply.update({{"run", run_},
-                  {"now", session_->now().count()},
-                  {"ending", session_->ending()},
-                  {"lesson", lesson_},
-                  {"longestTimeout", session_->story().knobs.peers.times.election_timeout_max.count()}});
+    reply.update({{"run", run_}, {"lesson", lesson_}});
     if (!session_->is_loaded())
       reply["progress"] = session_->progress();
     if (known == 0)
-      for (const auto& each : lessons_)
-        reply["lessons"].push_back({{"name", each.name}, {"about", each.about}});
-    auto body = to_json_text(reply);
-    body.back() = ',';
-    body += R"("frames":[)";
-    for (auto i = known; i < session_->frames().size(); ++i)
-      body.append(i > known ? "," : "").append(session_->frames()[i]);
-    return {200, body + "]}", "application/json"};
+      reply["lessons"] = describe_lessons(lessons_);
+    return {200, session_->describe(std::move(reply), known), "application/json"};
   }
 
-  std::vector<scenario> lessons_;
+  std::vector<lesson> lessons_;
   std::string token_;
   std::unique_ptr<session> session_;
   std::uint64_t run_ = 0;
   std::size_t lesson_ = 0;
 };
-
-/// Throws `std::invalid_argument`.
-scenario read_lesson(std::string_view text, const std::string& name) {
-  auto parsed = parse_scenario(text, name);
-  if (const auto* wrong = std::get_if<scenario_error>(&parsed))
-    throw std::invalid_argument{to_string(*wrong)};
-  if (const auto why = why_unplayable(std::get<scenario>(parsed)); !why.empty())
-    throw std::invalid_argument{name + ": " + why};
-  return std::get<scenario>(std::move(parsed));
-}
 
 /// The browser outlives this program, and gets neither its blocked signals nor its Ctrl-C.
 void open_browser(std::string address) {
@@ -163,16 +149,13 @@ void open_browser(std::string address) {
 
 troupe::exit_code troupe::run_play(const play_settings& settings) try {
   using namespace playing;
-  std::vector<scenario> lessons;
-  if (!settings.scenario.empty()) {
-    const auto file = read_plain_file(settings.scenario);
-    if (file.wrong)
-      throw std::invalid_argument{"--scenario: cannot read " + settings.scenario + ": " + *file.wrong};
-    lessons.push_back(read_lesson(file.text, settings.scenario));
-  }
-  for (const auto& [name, text] : built_in_lessons())
-    lessons.push_back(read_lesson(text, std::string{name}));
+  auto lessons = read_lessons(settings.scenario);
   logs().set_level(spdlog::level::off);
+  if (!settings.export_directory.empty()) {
+    const auto page = export_lessons(lessons, settings.export_directory);
+    std::cout << "Wrote " << page.string() << ". Open it in a browser, or copy it to any web server.\n";
+    return exit_code::ok;
+  }
   stop_signals signals;
   play_server server{std::move(lessons)};
   http::service_options options;

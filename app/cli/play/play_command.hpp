@@ -7,7 +7,7 @@
 
 namespace troupe {
 
-/// Serves the simulator to a browser, until SIGINT or SIGTERM.
+/// Serves the simulator to a browser, until SIGINT or SIGTERM. Or exports the lessons.
 [[nodiscard]] exit_code run_play(const play_settings& settings);
 
 } // namespace troupe

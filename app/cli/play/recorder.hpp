@@ -2,6 +2,8 @@
 /// Records a world as the frames that stage/page/play_run.js reads.
 #pragma once
 
+#include "app/cli/play/client_view.hpp"
+#include "app/cli/play/harm_watch.hpp"
 #include "app/cli/play/narrator.hpp"
 #include "stage/cluster/world.hpp"
 #include "stage/engine/log_listener.hpp"
@@ -21,7 +23,8 @@ public:
   static constexpr std::size_t most_bytes = std::size_t{48} << 20;
 
   /// The world must keep its events, and outlive the recorder.
-  explicit recorder(stage_world& world);
+  /// With a bug, the run goes on when a checker objects, and the harm is marked.
+  recorder(stage_world& world, bool with_bug);
   ~recorder();
   recorder(const recorder&) = delete;
   recorder& operator=(const recorder&) = delete;
@@ -31,11 +34,13 @@ public:
   /// A line of the scenario has been executed.
   void add_line(const std::string& words);
   [[nodiscard]] const std::vector<std::string>& frames() const { return frames_; }
+  /// Returns all captions, and each message between actors as "in node 1, peer -> applier: WORDS".
+  [[nodiscard]] const std::vector<std::string>& captions() const { return captions_; }
 
 private:
   struct watched_node {
     std::uint64_t life = 0;
-    std::optional<narrator> voice;
+    narrator voice;
   };
 
   [[nodiscard]] const raft* raft_of(peer_id id);
@@ -44,12 +49,23 @@ private:
   [[nodiscard]] nlohmann::json describe_node(peer_id id);
   [[nodiscard]] nlohmann::json describe_network();
   void note_message(peer_id owner, const caf::abstract_actor& to, caf::mailbox_element& what);
+  void note_mail(peer_id owner, const std::string& from, const std::string& to, const std::string& words);
+  void note_line(std::string_view line);
   void note_events();
+  void note_entries(const raft_log& log);
+  void note_harm();
+  void note_change(const std::string& key, nlohmann::json value);
   void caption(const std::string& words);
   void finish_frame();
 
   stage_world& world_;
   log_listener listener_;
+  client_view clients_;
+  std::optional<harm_watch> harm_; ///< With a bug, until the harm is marked.
+  std::string objection_;          ///< The first one of a checker.
+  bool has_shown_objection_ = false;
+  std::set<log_position> known_entries_;
+  std::vector<std::string> captions_;
   std::map<peer_id, watched_node> nodes_;
   peer_id handling_; ///< Whose peer handles the present message.
   std::size_t events_read_ = 0;

@@ -29,9 +29,11 @@ std::string why_unplayable(const scenario& story) {
   return validate(story.knobs.peers);
 }
 
-session::session(scenario story) : story_{std::move(story)} {
+session::session(scenario story, bool with_bug) : story_{std::move(story)}, has_bug_{with_bug} {
+  std::erase_if(story_.scenes, [with_bug](const scene& each) { return each.with_bug == !with_bug; });
   guarded([this] {
     player_ = begin_scenario(story_, world_, seed_);
+    player_->captions = &recorder_.captions();
     world_.runtime().run_for({});
   });
 }
@@ -111,12 +113,23 @@ scenario session::up_to(std::size_t lines, duration time) {
   return earlier;
 }
 
+std::string session::describe(nlohmann::json fields, std::size_t known) {
+  fields.update({{"now", now().count()}, {"ending", ending_}, {"hasBug", has_bug_}});
+  auto body = to_json_text(fields);
+  body.back() = ',';
+  body += R"("frames":[)";
+  for (auto i = known; i < frames().size(); ++i)
+    body.append(i > known ? "," : "").append(frames()[i]);
+  return body + "]}";
+}
+
 std::string session::save() {
-  const auto promise = ending_.empty()
+  const auto promise = has_bug_ ? "It was played with its bug. Switch that on to see it again."
+      : ending_.empty()
       ? fmt::format("troupe sim --scenario replays it to trace={:016x}.", add_trace(0, world_.trace().hash()))
       : "It has ended early: " + ending_.substr(0, ending_.find('\n'));
   auto text = fmt::format("# A saved run\n# Press play to watch it again.\n\n# {}\n{}seed {}\n\n", promise,
-                          story_.heading, seed_);
+                          story_.heading + (has_bug_ ? "bug " + story_.bug + '\n' : ""), seed_);
   for (const auto& each : up_to(done_.size(), now()).scenes)
     text += fmt::format("{}at {} {}\n", each.caption.empty() ? "" : "# " + each.caption + '\n', to_text(each.span),
                         each.words);

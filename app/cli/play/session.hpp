@@ -2,6 +2,7 @@
 /// One run of `troupe play`: a world, and the scenario that has led to it.
 #pragma once
 
+#include "app/cli/play/bug_switch.hpp"
 #include "app/cli/play/recorder.hpp"
 #include "stage/scenario/scenario.hpp"
 
@@ -13,7 +14,8 @@ namespace troupe::playing {
 /// A process has at most one at a time.
 class session {
 public:
-  explicit session(scenario story);
+  /// `with_bug` enables the scenario's mutant, which this build must have.
+  session(scenario story, bool with_bug);
 
   /// Plays a little of the scenario's lines. All else waits until `is_loaded`.
   void load();
@@ -32,9 +34,11 @@ public:
   [[nodiscard]] scenario up_to(std::size_t lines, duration time);
   /// Returns the run as the text of a scenario.
   [[nodiscard]] std::string save();
+  /// Returns `fields` as JSON, with the state of the run and the frames behind the first `known`.
+  [[nodiscard]] std::string describe(nlohmann::json fields, std::size_t known);
 
   [[nodiscard]] duration now() { return world_.runtime().now() - world_.runtime().started_at(); }
-  [[nodiscard]] const scenario& story() const { return story_; }
+  [[nodiscard]] bool has_bug() const { return has_bug_; }
   [[nodiscard]] const std::vector<std::string>& frames() const { return recorder_.frames(); }
   /// Returns why the run cannot go on. Empty if it can.
   [[nodiscard]] const std::string& ending() const { return ending_; }
@@ -44,9 +48,11 @@ private:
   void execute(scene line);
 
   scenario story_;
+  bool has_bug_;
+  bug_switch bug_{has_bug_ ? story_.bug : ""};
   std::uint64_t seed_ = story_.seed.value_or(1);
   stage_world world_{seed_, {story_.knobs, true}, make_scenario_workload(story_.knobs)};
-  recorder recorder_{world_};
+  recorder recorder_{world_, has_bug_};
   std::unique_ptr<scenario_player> player_;
   std::size_t next_ = 0;
   duration last_end_{};     ///< Of the last line.
