@@ -65,37 +65,108 @@ async function saved(page) {
 
 const logOf = async (page, id) => (await page.locator(`#log-table tr[data-node="${id}"] .entry`).allInnerTexts()).join(' ');
 
-const DECISIVE = {
-  election: /refuses its vote to node [23]: it has already voted in this term/,
-  replication: /Node 2 accepts entry 4/,
-  'figure-7': /Node 5 refuses its vote to node 1: the candidate's log is older \(§5.4.1\)/,
-  'figure-8-overwritten': /Node 3 deletes its entries from index 2 on.*does not commit entry 2/s,
-  'figure-8-committed': /pre-vote to node 5: the candidate's log is older.*commits entries 1 to 3/s,
-  'fast-backup': /term begins at index 2.*term begins at index 8/s,
-  durable: /node 3: the candidate's log is older.*Node 2 refuses its vote to node 3: it has already voted.*Node 2 starts/s,
-  snapshot: /Node 3 installs the leader's snapshot/,
-  members: /joint consensus/,
-  'stale-read': /^(?!.*Node 1 returns).*Node 1 receives a client's request: get/s,
-  'old-reply': /Node 1 drops a reply from node 2: it is of term 1/,
-  'late-append': /late AppendEntries that ends at index 2. It keeps entry 3/,
+/// What each bug leads to.
+const HARM = {
+  'figure-8-overwritten': /A lost write/, 'fast-backup': /The cost/, durable: /Two leaders/, 'stale-read': /A stale read/,
+  'old-reply': /A lost write/, 'late-append': /A lost write/, 'forgotten-term': /A lost write/, 'forgotten-log': /A lost write/,
+  'term-in-a-reply': /The cost/, 'resent-vote': /The cost/,
 };
 
-test('Every lesson plays to its decisive moment, and hands over', async t => {
-  const page = await openPlay(t);
-  assert.deepEqual(await page.locator('#lesson option').evaluateAll(all => all.map(each => each.value)), ['free', ...Object.keys(DECISIVE)]);
-  await page.selectOption('#speed', 'very fast');
-  for (const [name, caption] of Object.entries(DECISIVE)) {
-    await openLesson(page, name);
-    assert.equal(await page.textContent('#silent'), '', name);
-    while (!/Your turn/.test(await page.innerText('#hint'))) {
-      await page.click('#play');
-      await page.waitForSelector('#play[aria-pressed="false"]');
-      await settles(page);
-    }
-    assert.match(await page.innerText('#event-list'), caption);
-    await saveScreenshot(page, 'lesson-' + name);
-    requireReplay(t, await saved(page));
+/// Presses play at each note, up to the end. Returns the notes at which the story or the logs leave the window.
+const playToEnd = page => page.evaluate(async () => {
+  const cutOff = [];
+  for (scrollTo(0, 0); ; $('play').click()) {
+    while (document.body.ariaBusy === 'true' || $('play').ariaPressed === 'true') await new Promise(requestAnimationFrame);
+    if (['note', 'newest', 'log-table'].some(id => $(id).getBoundingClientRect().bottom > innerHeight)) cutOff.push(location.hash);
+    if (!$('hint').textContent.startsWith('Press play')) return cutOff;
   }
+});
+
+/// A lesson's own `expect` lines check its events. One that fails shows as an alarm.
+async function playAll(page, atEnd) {
+  const names = await page.locator('#lesson option').evaluateAll(all => all.map(each => each.value));
+  assert.equal(names.length, 18);
+  await page.selectOption('#speed', 'very fast');
+  for (const name of names)
+    for (const hasBug of HARM[name] ? [false, true] : [false]) {
+      await (hasBug ? page.keyboard.press('b') : page.selectOption('#lesson', name));
+      assert.deepEqual(await playToEnd(page), []);
+      const shown = await page.evaluate(() => ({
+        ...Object.fromEntries(['silent', 'story', 'harm', 'event-list', 'code'].map(id => [id, $(id).textContent])),
+        hasSwitch: !$('bug').hidden, marksLoss: Boolean(document.querySelector('.entry.lost'))}));
+      assert.deepEqual([shown.silent, shown.hasSwitch, shown.marksLoss], ['', name in HARM, /lost/.test(shown.harm)], name);
+      assert.doesNotMatch(shown['event-list'], /\w_\w|::|\b[a-z]+[A-Z]/, name);
+      assert.match(hasBug ? shown.story : shown.harm, hasBug ? HARM[name] : /^$/, name);
+      if (hasBug) assert.match(shown.code, /(TROUPE_MUTANT\(\w+\)).*\1 is true/, name);
+      else await atEnd?.();
+      await saveScreenshot(page, `lesson-${name}${hasBug ? '-bug' : ''}-${page.viewportSize().width}`);
+    }
+}
+
+test('Every lesson plays both ways on a laptop, and hands over', async t => {
+  const page = await openPlay(t);
+  await page.setViewportSize({width: 1366, height: 657});
+  await playAll(page, async () => requireReplay(t, await saved(page)));
+});
+
+const exportTo = (directory, ...flags) => spawnSync(troupe, ['play', '--export', directory, ...flags], {encoding: 'utf8'});
+
+test('Exported lessons play both ways from a file on a phone, and each note has an address', async t => {
+  const directory = path.join(scratchDirectory(t), 'new/lessons'), url = `file://${directory}/index.html`;
+  assert.equal(exportTo(directory).stderr, '');
+  const page = await openPage(t, url + '#stale-read/bug/4', {viewport: {width: 390, height: 664}});
+  await shows(page, '#requests', /get k0 → s1/);
+  assert.match(await page.textContent('.client'), /get k0s1/);
+  await shows(page, '#log-table', /k0=s1.*k0=s2/s);
+  await page.keyboard.press('PageUp');
+  await page.waitForURL(url + '#stale-read/bug/3');
+  assert.equal(await page.isVisible('#harm'), false);
+  await stepUntil(page, /A stale read/);
+  await page.goto(url + '#members/2');
+  await page.waitForSelector('.entry[data-label="C"]');
+  await page.goto(url + '#nothing');
+  await shows(page, '#silent', /There is no lesson "nothing"/);
+  await playAll(page);
+});
+
+test('A teacher\'s scenario exports as text, and an export replaces no file', async t => {
+  const directory = scratchDirectory(t), file = path.join(directory, HOSTILE + '.scenario'), index = path.join(directory, 'index.html');
+  for (const claim of ['"stops" 2 times', '"Node 2 stops", "Node 1 stops"']) {
+    fs.writeFileSync(file, `then crash 1, 2, 3\nthen expect event ${claim}\n`);
+    const {status, stderr} = exportTo(directory, '--scenario', file);
+    assert.deepEqual([status, /line 2.*that has happened/.test(stderr), fs.existsSync(index)], [1, true, false]);
+  }
+  const note = '</script><!--<script>' + HOSTILE;
+  fs.writeFileSync(file, `nodes 1\n# ${note}\nthen wait\n`);
+  assert.equal(exportTo(directory, '--scenario', file).status, 0);
+  const html = fs.readFileSync(index, 'utf8');
+  assert.ok(!html.includes(directory));
+  assert.equal(exportTo(directory).status, 2);
+  assert.ok(fs.readFileSync(index, 'utf8') === html);
+  assert.match(exportTo(file).stderr, /cannot create/);
+  const server = http.createServer((_, response) => response.end(html)).listen(0, '127.0.0.1');
+  defer(t, () => server.close());
+  await once(server, 'listening');
+  const page = await openPage(t, `http://127.0.0.1:${server.address().port}/course/#${encodeURIComponent(HOSTILE)}/1`);
+  await settles(page);
+  assert.deepEqual([await page.innerText('#note'), await page.textContent('#silent')], [note, '']);
+  assert.equal(await page.locator('img, marquee').count(), 0);
+});
+
+test('Keys work in the menu and on a button, refusals are explained, and one click splits', async t => {
+  const page = await openPlay(t);
+  await openLesson(page, 'replication');
+  await page.press('#lesson', 'ArrowRight');
+  await shows(page, '#newest', /Node 1 appends entry 2/);
+  await press(page, 'Split the cluster');
+  assert.equal(await page.locator('.link.down').count(), 4);
+  await press(page, 'Mend all links');
+  await atNode(page, 1, 'Stop');
+  await atNode(page, 2, 'Fire its timer');
+  await stepUntil(page, /Node 3 refuses its pre-vote to node 2: it heard its leader \d+ ms ago/);
+  await press(page, 'Start over by hand');
+  await page.keyboard.press(' ');
+  assert.equal(await page.getAttribute('#play', 'aria-pressed'), 'true');
 });
 
 test('Figure 8 by clicks, and the other way after a rewind', async t => {
@@ -152,9 +223,9 @@ test('Messages, disks, members and the inside of a node, by mouse and keyboard',
   await stepUntil(page, /voters 1, 2, 4, 5, 6/);
   await atNode(page, 2, 'Send a write');
   await press(page, 'Look inside');
-  await shows(page, '#inside ol', /peer → replicator 6: leader_news/);
+  await shows(page, '#inside ol', /peer → replicator 6: news of the log/);
   await checkSizes(page, 'play-inside');
-  await stepUntil(page, /persister → peer: persisted.*client → peer: submit/s, '#inside ol');
+  await stepUntil(page, /persister → peer: it is durable.*client → peer: request/s, '#inside ol');
   requireReplay(t, await saved(page));
 });
 
@@ -186,7 +257,7 @@ test('Only the page may act, and any actions replay to the same trace', async t 
   for (let seed = 1; seed <= Number(process.env.TROUPE_SEEDS ?? 4); ++seed) {
     let state = seed;
     const below = count => (state = state * 48271 % 2147483647) % count;
-    await ask('open ' + (seed % 2 ? 0 : below(13)));
+    await ask('open ' + (seed % 2 ? 0 : below(18)));
     for (let i = 0; i < 80; ++i) {
       const [a, b] = [1 + below(7), 1 + below(7)];
       const actions = [`crash ${a}`, 'start all', `timeout ${a}`, `write at ${a}`, `read at ${a}`, `stall ${a}`, 'heal disks', `cut ${a} <-> ${b}`,
