@@ -234,6 +234,8 @@ if(TROUPE_MUTANTS)
   endforeach()
   # Every seed finds the canary, unless mutants or checkers do not work at all.
   set_property(TEST "Mutant canary" PROPERTY SKIP_REGULAR_EXPRESSION)
+  add_test(NAME "The lessons' recordings are current" COMMAND ${PROJECT_SOURCE_DIR}/script/record-lessons --check $<TARGET_FILE:troupe>)
+  set_tests_properties("The lessons' recordings are current" PROPERTIES TIMEOUT 900 LABELS mutants)
 elseif(TARGET troupe)
   add_test(NAME "No mutant is in this build"
            COMMAND sh -c "test -s $1 && test -s $2 && ! grep -alE 'chosen_mutant|all_mutants|wake_mutant|hashicorp/raft' $1 $2" sh

@@ -16,7 +16,7 @@ real_processes() { run release "$side_by_side" -L "^($with_sockets)\$"; }
 
 deeper_checks() {
   cat <<'END'
-mutants      the simulator finds each planted bug
+mutants      the simulator finds each planted bug, and the lessons' recordings are current
 asan-sim     served and sharded runs of the simulator, under the address and undefined-behaviour sanitizers
 asan-store   the suites of store, commands and Lua, under the same
 seeds        all seeds and sizes of the tests that script/test samples, in virtual time
@@ -39,7 +39,7 @@ build_installable() { build release troupe troupe_library troupe_stage_library t
 run_check() {
   case $1 in
     lint) as_test script/check ;;
-    mutants) build mutants mutants && run mutants "$cores" -L '^mutants$' ;;
+    mutants) build mutants mutants troupe && run mutants "$cores" -L '^mutants$' ;;
     asan-sim) build asan troupe && run asan "$cores" -R '^Short runs' ;;
     asan-store) build asan app_tests lua_tests redis_tests && run asan "$cores" -L '^(app|lua|redis)$' ;;
     seeds) build release && FULL_TESTS=1 run release "$cores" -L "^($(sampling_suites)full)\$" -LE "^($with_server)\$" ;;

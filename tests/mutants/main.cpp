@@ -143,6 +143,10 @@ run_options run_for(mutant awake, std::uint64_t seed) {
 std::string scenario_for(mutant awake) {
   switch (awake) {
   case mutant::E15: return "tests/mutants/after-a-failover.scenario";
+  case mutant::E16: return "stage/lessons/16-resent-vote.scenario";
+  case mutant::R15: return "stage/lessons/11-old-reply.scenario";
+  case mutant::R16: return "stage/lessons/06-fast-backup.scenario";
+  case mutant::P16: return "stage/lessons/14-forgotten-log.scenario";
   case mutant::S2: return "tests/mutants/snapshot-within-the-log.scenario";
   case mutant::Q4: return "tests/mutants/late-refusal.scenario";
   case mutant::M1: return "stage/scenarios/change-in-a-new-term.scenario";
@@ -192,7 +196,8 @@ run_result play_with(mutant meant, std::uint64_t seed) {
   if (path.empty())
     return play(seed, run_for(meant, seed), clients_of);
   std::ifstream file{path};
-  return play_scenario(std::get<scenario>(parse_scenario(std::string{std::istreambuf_iterator<char>{file}, {}}, path)), seed);
+  const auto story = std::get<scenario>(parse_scenario(std::string{std::istreambuf_iterator<char>{file}, {}}, path));
+  return play_scenario(story, story.bug.empty() ? seed : story.seed.value_or(1)); // A lesson is written for one seed.
 }
 
 /// A seed, and the mutant whose kind of run it gets.

@@ -260,7 +260,7 @@ std::vector<setting> play_table() {
   const std::string section = "Settings";
   return {any_text(named("scenario", section, "Begin with this scenario, such as a saved run."), "FILE",
                    &play_settings::scenario),
-          any_text(named("export", section, "Write the lessons to DIR/index.html, which needs no server, and exit."), "DIR",
+          any_text(named("export", section, "Write the lessons to a new DIR/index.html, and exit."), "DIR",
                    &play_settings::export_directory),
           a_count(named("port", section, "The port at 127.0.0.1. 0 picks a free one."), 0, 0, 65'535,
                   [](program_options& options) -> std::uint64_t& { return std::get<play_settings>(options).port; }),

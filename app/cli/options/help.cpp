@@ -59,8 +59,8 @@ examples
   troupe play --export lessons
 
 exit codes
-  0  ended by SIGINT or SIGTERM
-  1  it cannot listen
+  0  ended by SIGINT or SIGTERM, or exported
+  1  it cannot listen, or the export has failed
   2  a wrong flag or scenario
 )";
 
