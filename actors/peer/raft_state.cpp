@@ -26,8 +26,10 @@ raft_state::raft_state(peer_id self, group_id group, const recovered_members& me
     }
   }
   TROUPE_ASSERT(commit >= log.base().index, "a snapshot stands for what the log has forgotten");
-  if (TROUPE_MUTANT(term_from_log))
+  if (TROUPE_MUTANT(term_from_log)) {
     vote = {log.last_position().term, nobody};
+    disk = {vote, log.last_index()};
+  }
   if (TROUPE_MUTANT(P16) && log.last_index() > commit) {
     log.truncate_from(commit.next());
     disk.cut(commit.next());

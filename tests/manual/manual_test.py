@@ -76,7 +76,7 @@ class Commands(Case):
             (shell.folder / "my-run.scenario").write_text(scenario)
         for step in re.split(r"(?m)^\$ ", PORT.sub(lambda port: ports[port[0]], text))[1:]:
             command, *expected = step.splitlines()
-            if command.startswith("troupe play"):
+            if command.startswith("troupe play") and "--export" not in command:
                 address = shell.type(f"{command} --no-browser &", r"http://([\d.:]+)/")[1]
                 with contextlib.closing(HTTPConnection(address, timeout=PATIENCE)) as browser:
                     browser.request("GET", "/")

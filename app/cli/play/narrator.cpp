@@ -157,6 +157,8 @@ std::string narrator::about_term(const raft_state& state) const {
   if (vote == nullptr && handled<append_reply>() == nullptr)
     return {};
   const auto& sent = about(*message_);
+  if (!state.history.hears(sent.from)) // The simulator sends such replies in the name of nodes that are no members.
+    return {};
   if (sent.term > state.term())
     return " ignores the higher term " + text(sent.term) + " in a reply from node " + text(sent.from) + '.';
   if (sent.term >= vote_.current_term || (vote != nullptr && vote->pre_vote))
