@@ -27,7 +27,7 @@ class LogTable {
   chooseColumns(logs) {
     const end = Math.max(this.lost?.index ?? 0, ...logs.map(log => log.last));
     const figures = innerWidth <= 560 ? 4 * Math.max(22, 6 + 7 * String(end).length) : 4 * Math.max(62, 9 + 8 * String(end).length);
-    const room = (this.table.parentElement.clientWidth - 54 - figures) / 24;
+    const room = (this.table.parentElement.clientWidth - (this.labels ? 66 : 54) - figures) / 24; // Values are wider than numbers.
     const edges = ['last', 'commit', 'durable', 'applied'].flatMap(name => logs.map(log => log[name]));
     const turns = logs.flatMap(log => (log.terms ?? []).slice(-2).map(([first]) => first));
     const newest = Array.from({length: Math.max(0, Math.ceil(room))}, (_, i) => end - i);

@@ -10,7 +10,7 @@ class Play {
       if (share !== null) $('hint').textContent = 'Replaying the run up to here\u2026';
     });
     this.map = new ClusterMap($('cluster'));
-    this.logs = new LogTable($('log-table'), [['commit', 'committed'], ['values', 'values']]);
+    this.logs = new LogTable($('log-table'), [['commit', 'commit'], ['values', 'values']]);
     this.actions = new ActionPanel(this);
     Object.assign(this, {index: 0, time: 0, direction: 0, inside: null, queue: Promise.resolve(), waiting: 0});
   }
@@ -114,7 +114,7 @@ class Play {
   split() {
     const rank = node => node.role === 'leader' ? node.term : 0;
     const nodes = this.run.worldAt(this.index).nodes.sort((a, b) => rank(b) - rank(a));
-    this.act('partition ' + nodes.slice(0, Math.max(1, (nodes.length - 1) >> 1)).map(node => node.id).join(', '));
+    this.act('split ' + nodes.slice(0, Math.max(1, (nodes.length - 1) >> 1)).map(node => node.id).join(', '));
   }
 
   lookInside(id) {

@@ -47,6 +47,6 @@ class StoryView {
     $('code').hidden = !code;
     const [heading, ...lines] = code.trimEnd().split('\n'), [path, condition] = heading.split(' ');
     refresh($('code').querySelector('pre'), lines.map(line => element(line.includes(condition) ? 'mark' : 'span', '', line)));
-    StoryView.say($('code').querySelector('p'), `From ${path}. In this run, ${condition} is ${hasBug}. Any other mutant is false.`);
+    StoryView.say($('code').querySelector('p'), `From ${path}. In this run, ${condition} is ${hasBug}.`);
   }
 }

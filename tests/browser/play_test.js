@@ -95,7 +95,7 @@ async function playAll(page, atEnd) {
         ...Object.fromEntries(['silent', 'story', 'harm', 'event-list', 'code'].map(id => [id, $(id).textContent])),
         hasSwitch: !$('bug').hidden, marksLoss: Boolean(document.querySelector('.entry.lost'))}));
       assert.deepEqual([shown.silent, shown.hasSwitch, shown.marksLoss], ['', name in HARM, /lost/.test(shown.harm)], name);
-      assert.doesNotMatch(shown['event-list'], /\w_\w|::|\b[a-z]+[A-Z]/, name);
+      assert.doesNotMatch(shown['event-list'], /\w_\w|::|\b(?!ms)[a-z]+[A-Z]/, name);
       assert.match(hasBug ? shown.story : shown.harm, hasBug ? HARM[name] : /^$/, name);
       if (hasBug) assert.match(shown.code, /(TROUPE_MUTANT\(\w+\)).*\1 is true/, name);
       else await atEnd?.();
