@@ -52,13 +52,29 @@ void delayed_storage::submit(std::vector<log_write> writes, std::function<void()
 }
 
 void delayed_storage::complete(std::function<void()> done) {
+  const bool was_full = under_->is_holding();
   under_->sync();
   if (under_->is_holding()) {
     held_ = std::move(done);
+    if (!was_full)
+      retry_sync();
     return;
   }
   model_->synced();
   done();
+}
+
+// A real sync fails within `submit`, so the persister notices the full disk and retries. Here it fails unnoticed.
+void delayed_storage::retry_sync() {
+  runtime_.after(std::chrono::milliseconds{100}, [this, powered = std::weak_ptr{powered_}] {
+    if (const auto still = powered.lock(); !still || !*still || !held_)
+      return;
+    if (const auto work = next_chore()) {
+      (*work)();
+      chore_done();
+    }
+    retry_sync();
+  });
 }
 
 read_plan delayed_storage::plan_read(const log_range& range) {

@@ -76,6 +76,7 @@ public:
   void cut_power();
 
 private:
+  void retry_sync();
   void complete(std::function<void()> done);
 
   stage_runtime& runtime_;

@@ -147,7 +147,11 @@ TEST_CASE("Z3 P6: a sync of a start finds no room: the start takes that of the r
     CAPTURE(failing);
     const auto disk = before.clone();
     disk->fail(operation::sync, failing, ENOSPC);
-    auto log = start(*disk);
+    std::unique_ptr<log_storage> log;
+    if (!if_room([&] { log = start(*disk); })) {
+      CHECK(failing == 3); // The sync of a segment that was only read. A new start reads it again.
+      log = start(*disk);
+    }
     CHECK_FALSE(log->is_holding());
     bool is_done = false;
     log->submit({voting(g0, 2, 3), appending(g0, {batch(2, 2, {"b"})})}, [&] { is_done = true; });
