@@ -28,8 +28,9 @@ class StoryView {
 
   static hintFor({run, isAtEnd, lesson}) {
     if (!isAtEnd) return 'Press play to go on.' + (run.isRecording ? ' This is a recording.' : ' If you act here, the run goes your way instead.');
-    const next = lesson.bug ? ` Now try it ${run.hasBug ? 'without' : 'with'} the bug.` : run.isRecording ? ' To act yourself, run troupe play.' : '';
-    return (run.isRecording ? 'The recording ends here.' : 'Your turn: this is the running cluster.') + next;
+    const next = lesson.bug ? ` Now try it ${run.hasBug ? 'without' : 'with'} the bug.` : '';
+    return (run.isRecording ? 'The recording ends here.' : 'Your turn: this is the running cluster.') + next
+      + (run.isRecording && !run.hasBug ? ' To act yourself, run troupe play.' : '');
   }
 
   static showEvents(captions, frame, harm) {

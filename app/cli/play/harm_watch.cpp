@@ -14,7 +14,8 @@ void harm_watch::look_at(const raft& peer) {
                   "second leader", state.self};
   for (const auto& [term, entry] : committed_)
     if (term < state.term() && !state.log.agrees_at(entry))
-      found_ = harm{"A lost write: entry " + text(entry.index) + " was committed, and leader " + text(state.self)
+      found_ = harm{"A lost write: entry " + text(entry.index) + " of term " + text(entry.term)
+                        + " was committed, and leader " + text(state.self)
                         + " lacks it. That violates Leader Completeness (Figure 3).",
                     "lacks the write", state.self, entry};
   if (state.commit >= state.log.base().index)

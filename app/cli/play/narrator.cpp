@@ -68,8 +68,9 @@ std::string about_append(const raft_log& log, const append_entries& request, con
         + " (§5.3).";
   if (!plan.fresh.empty())
     return " accepts " + entries(plan.fresh.front().first(), plan.proven)
-        + (request.previous.index == log_index{} ? ", at the start of its log"
-                                                 : ": its entry " + previous + " matches the leader's")
+        + (plan.fresh.front().first() == log_index{1}
+               ? ", at the start of its log"
+               : ": its entry " + text(plan.fresh.front().first().before()) + " matches the leader's")
         + " (§5.3).";
   if (plan.truncate_from)
     return " deletes " + entries(*plan.truncate_from, log.last_index())
@@ -116,7 +117,8 @@ void narrator::before(const raft& peer, std::optional<peer_message> message) {
     append_words_ = " refuses "
         + (append->batches.empty()
                ? "a heartbeat"
-               : "AppendEntries with " + entries(append->previous.index.next(), append->batches.back().last()))
+               : "AppendEntries with " + entries(append->previous.index.next(), append->batches.back().last())
+                   + " (last term " + text(append->batches.back().term()) + ')')
         + as_outdated(append->about, state.term());
   } else if (append->about.term > state.term() || !was_leader_) {
     const auto plan = plan_append(state.log, *append); // The follower is about to ask the same function.

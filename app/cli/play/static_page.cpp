@@ -51,12 +51,12 @@ std::filesystem::path export_lessons(const std::vector<lesson>& lessons, const s
   std::error_code why;
   if (std::filesystem::exists(path, why))
     throw std::invalid_argument{"--export: " + path.string() + " exists; remove it, or choose another directory"};
-  if (std::filesystem::create_directories(directory, why); why)
-    throw std::system_error{why, "--export: cannot create " + directory.string()};
   auto runs = R"({"lessons":)" + to_json_text(describe_lessons(lessons)) + R"(,"runs":[)";
   for (const auto& each : lessons)
     runs.append("[").append(record_lesson(each, false)).append(",").append(record_lesson(each, true)).append("],");
   runs.back() = ']';
+  if (std::filesystem::create_directories(directory, why); why)
+    throw std::system_error{why, "--export: cannot create " + directory.string()};
   write_new_page(path, page_with_runs(runs + '}'));
   return path;
 }
