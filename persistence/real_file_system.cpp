@@ -129,7 +129,8 @@ void write_whole(const descriptor& handle, const std::string& path, std::uint64_
                         : ::pwritev2(handle.number(), rest.data() + at, count, static_cast<off_t>(offset), flags);
     });
     if (put <= 0)
-      throw io_error{transfer("write", rest[at].iov_len, offset, "of"), path, put < 0 ? errno : EIO};
+      throw io_error{transfer(flags == 0 ? "write" : "sync", rest[at].iov_len, offset, "of"), path,
+                     put < 0 ? errno : EIO};
     offset += static_cast<std::uint64_t>(put);
     at = skip(rest, at, static_cast<std::size_t>(put));
   }

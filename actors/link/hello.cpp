@@ -313,7 +313,8 @@ std::optional<refusal_notice> judge_own_disk(const link_identity& me, const hell
   if (me.boot != 1 || me.members.version != 0 || me.members.members.size() != 1 || theirs.cluster != me.cluster
       || theirs.to != me.self || record == nullptr || record->since != 0 || record->disk == me.disk)
     return std::nullopt;
-  return changed_disk({theirs.cluster, theirs.from, theirs.disk}, introduce(me, theirs.from), record->disk);
+  const link_identity other{.cluster = theirs.cluster, .self = theirs.from, .disk = theirs.disk, .members = theirs.members};
+  return changed_disk(other, introduce(me, theirs.from), record->disk);
 }
 
 void adopt_members(link_identity& me, acquaintances& known, const membership& members) {

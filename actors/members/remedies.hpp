@@ -18,7 +18,7 @@ namespace troupe {
 /// For a member whose own data directory cannot be found. A replacement needs a quorum without that member.
 [[nodiscard]] inline std::string lost_disk_remedy(peer_id id, bool has_quorum = true) {
   if (!has_quorum)
-    return "If that is lost, the others are no quorum: make a new cluster with troupe recover, or from a backup with "
+    return "If that is lost, no quorum is left: make a new cluster with troupe recover, or from a backup with "
            "troupe restore";
   return "If that is lost, run troupe member replace " + std::to_string(id.value())
       + ", and start the node with the new ticket on a new directory";

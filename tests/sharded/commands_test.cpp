@@ -164,7 +164,7 @@ TEST_CASE("shards: scripts, functions, users and messages of one node count at a
   REQUIRE(reader({"AUTH", "reader", "secret"}) == "OK");
   CHECK(reader({"GET", "count"}) == "9");
   CHECK(reader({"INCR", "count"}).starts_with("NOPERM"));
-  CHECK(has(reader({"EVAL", "return redis.call('incr', KEYS[1])", "1", "count"}), "can't run this command"));
+  CHECK(has(reader({"EVAL", "return redis.call('incr', KEYS[1])", "1", "count"}), "to run the 'incr' command"));
 
   for (std::uint64_t round = 1; round <= 8; ++round) {
     const auto version = std::to_string(round);
