@@ -221,7 +221,7 @@ TEST_CASE("Each trouble of a data group's replica is a problem") {
   using enum sharding::replica_health;
   const group_id group{1};
   const auto map = std::make_shared<shard_map>();
-  map->owners = {group};
+  map->configuration.wanted = map->owners = {group};
   map->configuration.joined = {group};
   sharding::shard_view view;
   view.map = map;
