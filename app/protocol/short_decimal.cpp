@@ -85,6 +85,7 @@ short_decimal short_decimal_of(double value) {
     found = {10 * found.digits + static_cast<std::uint64_t>(rest / unit), found.exponent - 1};
     rest %= unit;
   }
+  // NOLINTNEXTLINE(bugprone-infinite-loop): the check misses that `rest`, a structured binding, grows.
   for (; rest + unit <= width && 2 * rest + unit < 2 * above_value; rest += unit)
     --found.digits;
   return found;
