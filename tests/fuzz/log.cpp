@@ -1,5 +1,5 @@
 // A log, whoever wrote it. Input: u8 what to mend | u8 segments | u8, u8, u8 what the hint says (durable, first
-// segment, last one) | segments, each u16 length and that many bytes, with zeros behind them up to a multiple of 1024.
+// segment, last one) | segments, each u16 length and that many bytes, with zeros behind them up to a multiple of 4096.
 // Bits of the first: 1 identity, number and size in the segments' headers; 2 their checksums; 4 the records' checksums
 // and trailers; 8 their lsns and chain, over all segments.
 #include "persistence/log_dump.hpp"
@@ -57,7 +57,7 @@ void mend_records(std::string& bytes, std::uint8_t what, position& at) {
 
 std::string segment_from(fuzz::input& in, std::uint8_t what, std::uint32_t number, position& at) {
   std::string bytes{in.bytes(in.number(2))};
-  bytes.resize(std::max<std::size_t>(bytes.size() + 1023, 1024) / 1024 * 1024);
+  bytes.resize(whole_blocks(std::max<std::size_t>(bytes.size(), 1)));
   const auto all = fuzz::bytes_of(bytes);
   if (what & mends_headers) {
     fuzz::mend_identity(bytes, "TROUPLOG");
