@@ -7,27 +7,26 @@
 namespace troupe {
 
 /// Where the segment lies. Throws if it is not there.
-std::string log_reader::find_segment(std::uint32_t number, bool may_be_draft) const {
+std::string log_reader::find_segment(std::uint32_t number) const {
   if (const auto path = path_of(number); files_.exists(path))
     return path;
-  if (const auto draft = draft_of(path_of(number)); may_be_draft && files_.exists(draft))
+  if (const auto draft = draft_of(path_of(number)); may_be_draft_ && files_.exists(draft))
     return draft;
   throw damage_at(path_of(number), {}, "missing");
 }
 
-/// Takes what is good of a segment; false if the log cannot go on behind that.
-bool log_reader::take_good(std::uint32_t number, const std::string& path) {
-  readable_file segment{files_, path};
-  const auto header = find_header(number, path, segment.front(segment_header_bytes));
-  if (!header && !log_.end)
-    throw damage_at(path, 0, "damaged: it is the first segment, and its header is not whole");
-  if (!header || (log_.end && !is_continued_by(*header)))
-    return false;
-  enter(*header);
-  return !walk(path, segment) || is_followed();
+/// Walks these segments, and returns how many damaged places can be skipped without a loss.
+std::size_t log_reader::count_needless_damage(std::uint32_t first, std::uint32_t last) try {
+  for (auto number = first; number <= last; ++number)
+    if (!read_segment(number, last))
+      return needless_damages_;
+  return skipped_.is_covered(log_) ? damages_ : needless_damages_;
+} catch (const storage_error&) {
+  return needless_damages_;
 }
 
 recovered_log log_reader::read_good_part(const storage_error& cause, bool may_be_draft) {
+  may_be_draft_ = may_be_draft;
   log_.hint = find_hint(files_, directory_, owner_);
   if (!log_.hint)
     throw damage_at(hint_path(directory_), {}, "missing");
@@ -40,11 +39,18 @@ recovered_log log_reader::read_good_part(const storage_error& cause, bool may_be
       last = std::max(last, *number);
   std::vector<std::string> segments;
   for (auto number = hint.first_segment; number <= last; ++number)
-    segments.push_back(find_segment(number, may_be_draft));
+    segments.push_back(find_segment(number));
+  durable_ = hint.durable;
+  most_skipped_ = log_reader{*this}.count_needless_damage(hint.first_segment, last);
   auto number = hint.first_segment;
-  while (number <= last && take_good(number, segments[number - hint.first_segment]))
+  while (number <= last && read_segment(number, last))
     ++number;
+  if (!log_.end)
+    throw damage_at(segments.front(), 0, "damaged: it is the first segment, and its header is not whole");
+  if (damages_ > 0 && !skipped_.cover(log_))
+    throw *log_.report.skipped; // The device has read differently the second time.
 
+  log_.report.cut.reset();
   log_.report.lost.emplace(cause);
   for (auto& [id, group] : log_.groups)
     if (!group.complete())

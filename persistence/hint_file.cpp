@@ -79,7 +79,7 @@ std::optional<found_hint> find_hint(file_system& files, const std::string& direc
   const auto path = hint_path(directory);
   if (!files.exists(path))
     return std::nullopt;
-  const auto [bytes, size_bytes, unreadable_at] = read_copies(files, path);
+  const auto [bytes, size_bytes, unreadable_at] = read_with_gaps(files, path);
   std::optional<found_hint> newest;
   std::size_t bad = 0;
   for (std::size_t copy = 0; copy < hint_copies; ++copy) {

@@ -184,7 +184,7 @@ std::optional<std::pair<std::uint64_t, std::uint32_t>> moment(file_system& files
     const auto hint = owner ? find_hint(files, log, *owner) : std::nullopt;
     if (!hint)
       return std::nullopt;
-    return std::pair{hint->generation, crc32c(read_copies(files, log + "/votes").bytes)};
+    return std::pair{hint->generation, crc32c(read_with_gaps(files, log + "/votes").bytes)};
   } catch (const std::runtime_error&) {
     return std::nullopt;
   }

@@ -190,13 +190,13 @@ void log_storage::begin_anew() {
   if (report_.skipped)
     for (const auto& [group, log] : groups_)
       if (log.start_segment() != 0)
-        beginnings_[group] = log.start();
+        beginnings_.try_emplace(group, log.start());
   for (const auto& [group, start] : std::exchange(beginnings_, {})) {
     if (!make_room(record_bytes(start_payload_bytes)))
       throw io_error{"make a segment of the log in", directory_, ENOSPC};
     record_header header;
     header.group = group;
-    header.voids = !report_.skipped;
+    header.voids = report_.begun_anew.contains(group);
     groups_[group].begin(start, header.voids, tail_.add(start, header).segment);
   }
   if (!flush() || !sync_segment())

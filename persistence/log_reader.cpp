@@ -120,7 +120,7 @@ std::optional<segment_header> log_reader::find_header(std::uint32_t number, cons
 /// Of the segment behind the one the walk is in, which must be there.
 std::optional<segment_header> log_reader::find_next_header() const {
   const auto number = log_.end->segment.number + 1;
-  const auto path = path_of(number);
+  const auto path = find_segment(number);
   return find_header(number, path, read_readable(files_, path, segment_header_bytes));
 }
 
@@ -269,14 +269,6 @@ bool log_reader::is_continued_by(const segment_header& next) const {
   return next.number == end.segment.number + 1 && next.first_lsn == end.next_lsn && next.chain == end.chain;
 }
 
-/// Does the next segment begin where this one's records end?
-bool log_reader::is_followed() const {
-  if (!files_.exists(path_of(log_.end->segment.number + 1)))
-    return false;
-  const auto next = find_next_header();
-  return next && is_continued_by(*next);
-}
-
 /// Returns what is to be undone if the record is a torn write; throws if it is damage. Nothing if it is no record at
 /// all: behind the end of a segment that is full, as the next one proves, no bit matters. `last` is the last segment.
 std::optional<torn_tail> log_reader::judge(const std::string& path, readable_file& segment, const bad_record& bad,
@@ -369,38 +361,46 @@ std::uint64_t log_reader::count_good() {
   return log_.report.records;
 }
 
-/// Reads on after damage. `read` decides at the end whether what was skipped is needed.
-void log_reader::read_segment(std::uint32_t number, std::uint32_t last) {
-  const auto path = path_of(number);
+/// Reads on after damage, up to `most_skipped_` times. Returns false if it has stopped at damage.
+bool log_reader::read_segment(std::uint32_t number, std::uint32_t last) {
+  const auto path = find_segment(number);
   readable_file segment{files_, path};
   const auto header = find_header(number, path, segment.front(segment_header_bytes));
   try {
     enter_segment(number, path, segment);
   } catch (const storage_error& damaged) {
-    note_skipped(damaged);
     const auto next_lsn = log_.end ? log_.end->next_lsn : 1;
-    if (header && header->first_lsn <= next_lsn)
-      throw;
+    if (!note_damage(damaged) || (header && header->first_lsn <= next_lsn))
+      return false;
     enter(header.value_or(segment_header{owner_, number, segment.size_bytes(), salt_of(owner_, number), next_lsn}));
     if (!skip_to_record(segment, segment_header_bytes))
-      return;
+      return true;
   }
   while (const auto bad = walk(path, segment))
     try {
       log_.report.cut = judge(path, segment, *bad, last);
-      return;
+      break;
     } catch (const storage_error& damaged) {
-      note_skipped(damaged);
-      if (!damaged.records() || damaged.kind() != damage::corrupt)
-        throw;
+      if (!note_damage(damaged) || !damaged.records() || damaged.kind() != damage::corrupt)
+        return false;
       if ((bad->is_misplaced || !skip_entries(segment)) && !skip_to_record(segment, bad->offset + record_alignment))
-        return;
+        break;
     }
+  return true;
 }
 
-void log_reader::note_skipped(const storage_error& damaged) {
-  if (!log_.report.skipped)
+/// Returns false if no more damage may be skipped.
+bool log_reader::note_damage(const storage_error& damaged) {
+  if (damages_ == most_skipped_)
+    return false;
+  if (damages_ == 0)
     log_.report.skipped = damaged;
+  if (damages_ == 0 || skipped_.is_covered(log_)) {
+    needed_damage_ = damaged;
+    needless_damages_ = damages_;
+  }
+  ++damages_;
+  return true;
 }
 
 /// Skips the bad record at the end, if its header is good and names entries that continue their log.
@@ -437,21 +437,23 @@ bool log_reader::skip_to_record(readable_file& segment, std::uint64_t from) {
   return false;
 }
 
-recovered_log log_reader::read() try {
+recovered_log log_reader::read() {
   const auto numbers = find_segments();
-  for (const auto number : numbers)
-    read_segment(number, numbers.back());
-  if (!log_.end)
+  if (numbers.empty())
     return std::move(log_);
-  const auto last = path_of(log_.end->segment.number);
-  require_whole(last);
-  if (log_.report.skipped && (log_.groups.empty() || !skipped_.cover(files_, directory_, owner_, log_)))
-    throw *log_.report.skipped;
-  require_beginnings(path_of(numbers.front()));
-  log_.report.healed_hints = log_.hint->bad_copies;
-  return std::move(log_);
-} catch (const storage_error& later) {
-  throw log_.report.skipped.value_or(later);
+  try {
+    if (std::ranges::all_of(numbers, [&](auto number) { return read_segment(number, numbers.back()); })) {
+      require_whole(path_of(log_.end->segment.number));
+      if (damages_ == 0 || skipped_.cover(log_)) {
+        require_beginnings(path_of(numbers.front()));
+        log_.report.healed_hints = log_.hint->bad_copies;
+        return std::move(log_);
+      }
+    }
+  } catch (const storage_error& later) {
+    note_damage(later);
+  }
+  throw *needed_damage_;
 }
 
 /// Throws unless each group's log begins somewhere. `path` is the first segment.

@@ -43,8 +43,9 @@ public:
 
 private:
   [[nodiscard]] std::vector<std::uint32_t> find_segments();
-  void read_segment(std::uint32_t number, std::uint32_t last);
-  void note_skipped(const storage_error& damaged);
+  bool read_segment(std::uint32_t number, std::uint32_t last);
+  bool note_damage(const storage_error& damaged);
+  [[nodiscard]] std::size_t count_needless_damage(std::uint32_t first, std::uint32_t last);
   [[nodiscard]] bool skip_entries(readable_file& segment);
   [[nodiscard]] bool skip_to_record(readable_file& segment, std::uint64_t from);
   void enter_segment(std::uint32_t number, const std::string& path, readable_file& segment);
@@ -65,11 +66,9 @@ private:
   [[nodiscard]] std::optional<torn_tail> judge(const std::string& path, readable_file& segment, const bad_record& bad,
                                                std::uint32_t last);
   [[nodiscard]] bool is_continued_by(const segment_header& next) const;
-  [[nodiscard]] bool is_followed() const;
   void require_whole(const std::string& path) const;
   void require_beginnings(const std::string& path);
-  [[nodiscard]] std::string find_segment(std::uint32_t number, bool may_be_draft) const;
-  [[nodiscard]] bool take_good(std::uint32_t number, const std::string& path);
+  [[nodiscard]] std::string find_segment(std::uint32_t number) const;
   [[nodiscard]] group_log& group(group_id id) { return log_.groups.try_emplace(id, is_partial_).first->second; }
   /// The records from where the log ends now up to the highest that is known.
   [[nodiscard]] lsn_range missing_records() const;
@@ -79,7 +78,14 @@ private:
   std::string directory_;
   disk_identity owner_;
   recovered_log log_;
-  skipped_damage skipped_;
+  skipped_damage skipped_{files_, directory_, owner_};
+  /// How many damaged places the walk has met, and how many it may skip.
+  std::size_t damages_ = 0;
+  std::optional<std::size_t> most_skipped_;
+  /// The last damage up to which the log can be used, and how many come before it.
+  std::optional<storage_error> needed_damage_;
+  std::size_t needless_damages_ = 0;
+  bool may_be_draft_ = false;
   /// The log had records before the first that is there.
   bool is_partial_ = false;
   /// D: the highest lsn that is known to have been durable.

@@ -22,7 +22,7 @@ public:
       files_.rename(draft_of(path_), path_);
       return files_.sync_directory(directory_);
     }
-    const auto part = read_readable(files_, path_);
+    const auto part = read_with_gaps(files_, path_);
     if (part.unreadable_at)
       return replace(part);
     const auto used = part.bytes.find_last_not_of('\0') + 1;

@@ -47,7 +47,7 @@ readable_part read_readable(file_system& files, const std::string& path, std::ui
   return part;
 }
 
-readable_part read_copies(file_system& files, const std::string& path) {
+readable_part read_with_gaps(file_system& files, const std::string& path) {
   auto part = read_readable(files, path);
   if (!part.unreadable_at)
     return part;

@@ -27,9 +27,9 @@ struct readable_part {
 [[nodiscard]] readable_part read_readable(file_system& files, const std::string& path,
                                           std::uint64_t most_bytes = ~std::uint64_t{0});
 
-/// Reads a file that holds its content twice. Unreadable blocks become zeros, which match no checksum.
+/// Reads all that is readable of a file. Unreadable blocks become zeros, which match no checksum.
 /// So `bytes` has the file's size, also with `unreadable_at`.
-[[nodiscard]] readable_part read_copies(file_system& files, const std::string& path);
+[[nodiscard]] readable_part read_with_gaps(file_system& files, const std::string& path);
 
 /// Reads a file that is needed whole. Throws `storage_error` if the device cannot read it.
 [[nodiscard]] std::string read_needed(file_system& files, const std::string& path);

@@ -121,7 +121,7 @@ struct recovered_log {
 /// power went as well: else the hint is never behind.
 [[nodiscard]] recovered_log read_whole_log(file_system& files, const std::string& directory, const disk_identity& owner);
 
-/// Reads what `read_log` refuses, for `cause`, up to the first record that is bad or missing, and says so in
+/// Reads what `read_log` refuses, for `cause`, up to the first needed record that is bad or missing, and says so in
 /// `report.lost`. Changes nothing. `may_be_draft`: a start that was cut short may have left the segment with the damage
 /// as what it was to become. Throws `storage_error` if the log cannot end there: its first segment has no header, or
 /// another is missing, or is not what its name says.

@@ -1,7 +1,5 @@
 #include "persistence/skipped_damage.hpp"
 
-#include "persistence/loss.hpp"
-
 #include <algorithm>
 
 namespace troupe {
@@ -36,27 +34,38 @@ void skipped_damage::note_good(const record_header& header) {
                                std::max(header.first.before(), log_index{1})); // Only a snapshot excuses a gap.
 }
 
-bool skipped_damage::cover(file_system& files, const std::string& directory, const disk_identity& owner,
-                           recovered_log& log) const {
-  const vote_file votes{files, directory, owner, false};
+const std::vector<snapshot_mark>& skipped_damage::sound_snapshots(group_id group) {
+  if (const auto path = directory_ + "/snapshots"; !snapshots_.contains(group) && files_.exists(path))
+    snapshots_[group] = snapshot_store{files_, path, owner_}.find(group).whole;
+  return snapshots_[group];
+}
+
+std::optional<std::map<group_id, log_start>> skipped_damage::find_starts(const recovered_log& log) {
   const auto is_known = [this](group_id group) { return damaged_up_to_.contains(group); };
-  if (unfinished_loss(votes, log.hint) != 0 || (has_gap_ && !std::ranges::all_of(votes.groups(), is_known)))
-    return false;
-  snapshot_store snapshots{files, directory + "/snapshots", owner};
-  return std::ranges::all_of(damaged_up_to_, [&](const auto& damaged) {
-    auto& entries = log.groups.at(damaged.first);
+  if (log.groups.empty()
+      || (has_gap_ && !std::ranges::all_of(vote_file{files_, directory_, owner_, false}.groups(), is_known)))
+    return std::nullopt;
+  std::map<group_id, log_start> starts;
+  for (const auto& [group, damaged] : damaged_up_to_) {
+    const auto& entries = log.groups.at(group);
+    if (damaged <= entries.start().before.index)
+      continue;
     const auto first = entries.places().empty() ? log_index{} : entries.places().front().first;
-    if (damaged.second <= entries.start().before.index)
-      return true;
-    if (!files.exists(directory + "/snapshots"))
-      return false;
-    for (const auto& each : snapshots.find(damaged.first).whole)
-      if (each.at.index >= damaged.second && each.at.index.next() >= first && continues_snapshot(entries, each.at)) {
-        entries.begin({each.at, each.time, each.at.index}, false, log.salts.begin()->first);
-        return true;
-      }
-    return false;
-  });
+    for (const auto& each : sound_snapshots(group))
+      if (each.at.index >= damaged && each.at.index.next() >= first && continues_snapshot(entries, each.at))
+        starts.try_emplace(group, log_start{each.at, each.time, each.at.index});
+    if (!starts.contains(group))
+      return std::nullopt;
+  }
+  return starts;
+}
+
+bool skipped_damage::cover(recovered_log& log) {
+  const auto starts = find_starts(log);
+  if (starts)
+    for (const auto& [group, start] : *starts)
+      log.groups.at(group).begin(start, false, log.salts.begin()->first);
+  return starts.has_value();
 }
 
 } // namespace troupe

@@ -16,18 +16,29 @@ namespace troupe {
 /// Follows a log's reader, and knows for each group up to which index its entries may be damaged.
 class skipped_damage {
 public:
+  skipped_damage(file_system& files, std::string directory, const disk_identity& owner)
+      : files_{files}, directory_{std::move(directory)}, owner_{owner} {}
+
   /// Notes an entries record with a good header and a bad payload.
   void note_bad_entries(const record_header& header);
   /// Notes that records of unknown content were skipped. They may belong to any group.
   void note_gap();
   void note_good(const record_header& header);
 
-  /// Lets each group's log begin after its damage, at a sound snapshot. The caller writes these starts.
-  /// Returns false if a group lacks such a snapshot; `log` is useless then.
-  [[nodiscard]] bool cover(file_system& files, const std::string& directory, const disk_identity& owner,
-                           recovered_log& log) const;
+  /// Returns whether sound snapshots replace all damage in `log`, as far as that is read.
+  [[nodiscard]] bool is_covered(const recovered_log& log) { return find_starts(log).has_value(); }
+  /// Lets each group's log begin at such a snapshot. The caller writes these starts. Returns `is_covered`.
+  [[nodiscard]] bool cover(recovered_log& log);
 
 private:
+  [[nodiscard]] std::optional<std::map<group_id, log_start>> find_starts(const recovered_log& log);
+  /// Reads a group's snapshots at its first call.
+  [[nodiscard]] const std::vector<snapshot_mark>& sound_snapshots(group_id group);
+
+  file_system& files_;
+  std::string directory_;
+  disk_identity owner_;
+  std::map<group_id, std::vector<snapshot_mark>> snapshots_;
   /// After a gap, nothing is known of the groups that are missing here.
   std::map<group_id, log_index> damaged_up_to_;
   bool has_gap_ = false;

@@ -256,7 +256,7 @@ void vote_file::create(std::size_t capacity) {
 }
 
 void vote_file::read() {
-  const auto [bytes, size_bytes, unreadable_at] = read_copies(files_, path());
+  const auto [bytes, size_bytes, unreadable_at] = read_with_gaps(files_, path());
   has_unreadable_block_ = unreadable_at.has_value();
   if (unreadable_at == 0)
     throw storage_error{path(), 0, "damaged: the device cannot read the header"};

@@ -89,7 +89,7 @@ TEST_CASE("needless damage: any unreadable blocks before the newest snapshot los
   }
 }
 
-TEST_CASE("needless damage: a record that no sound snapshot replaces is refused, and the first damage is named") {
+TEST_CASE("needless damage: a record that no sound snapshot replaces is refused, and named") {
   const log_with_snapshots sound;
   for (const std::uint64_t before_text : {0, 40}) { // In the payload, and in the header.
     const auto refused_file = [&](const std::vector<std::uint64_t>& entries, const auto& change) -> std::string {
@@ -107,7 +107,7 @@ TEST_CASE("needless damage: a record that no sound snapshot replaces is refused,
     const auto nothing = [](simulated_disk&) {};
     CHECK(refused_file({20, 60}, nothing) == "none");
     CHECK(refused_file({61}, nothing) == path(3));
-    CHECK(refused_file({20, 100}, nothing) == path(1));
+    CHECK(refused_file({20, 100}, nothing) == path(sound.find(100).first));
     CHECK(refused_file({20}, [](simulated_disk& disk) { flip_bit_at(disk, snapshot_path(0, 60), 530); }) == path(1));
     const auto receive_conflicting_snapshot = [](simulated_disk& disk) {
       log_storage log{disk, "d/log", small_segments()};
@@ -116,6 +116,44 @@ TEST_CASE("needless damage: a record that no sound snapshot replaces is refused,
     };
     CHECK(refused_file({70}, receive_conflicting_snapshot) == path(3));
   }
+}
+
+TEST_CASE("needless damage: beside it, a log is cut only at the damage that matters, wherever that start crashes") {
+  const log_with_snapshots sound;
+  auto options = small_segments(log_with_snapshots::bytes_of_segment);
+  options.may_lose = true;
+  REQUIRE(sound.find(54).first == sound.find(75).first);
+  for (const auto [needless, needed] : {std::array{20U, 75U}, {20U, 100U}, {54U, 75U}})
+    for (const auto before_text : {0U, 40U, 4096U}) // In the payload, in the header, and as an unreadable block.
+      for (int failing = 1, calls = 1; failing <= calls; ++failing) {
+        INFO("entries ", needless, " and ", needed, ", ", before_text, " bytes before the text, call ", failing);
+        const auto disk = sound.copy();
+        flip_bit_at(*disk, path(sound.find(needed).first), sound.find(needed).second);
+        if (const auto place = sound.find(needless); before_text == 4096)
+          disk->make_unreadable(path(place.first), place.second / 4096 * 4096);
+        else
+          flip_bit_at(*disk, path(place.first), place.second - before_text);
+        calls = 0;
+        disk->on_call([&](const simulated_disk::call& each) {
+          return each.what != simulated_disk::operation::read && ++calls >= failing ? std::optional{EROFS}
+                                                                                    : std::nullopt;
+        });
+        try {
+          const log_storage cut_short{*disk, "d/log", options};
+        } catch (const io_error&) {
+          calls = failing + 1;
+        }
+        disk->on_call({});
+        for (int start = 0; start < 2; ++start) {
+          disk->crash();
+          log_storage log{*disk, "d/log", options};
+          const auto found = contents(log, 0);
+          REQUIRE(found.last() == needed - 1);
+          REQUIRE(found.entries.back().content == log_with_snapshots::text_of(needed - 1));
+          REQUIRE(found.vote != hard_state{term_number{1}, peer_id{1}}); // It notes the loss.
+          REQUIRE((start == 0 || !log.report().lost));
+        }
+      }
 }
 
 TEST_CASE("needless damage: it stays needless when a new leader replaces the entries after the snapshot") {
