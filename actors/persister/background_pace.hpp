@@ -8,6 +8,7 @@
 #include <chrono>
 #include <cstddef>
 #include <optional>
+#include <utility>
 
 namespace troupe {
 
@@ -73,6 +74,22 @@ private:
   std::optional<instant> committed_at_;
   instant held_until_ = instant::min();
   double excess_bytes_ = 0; ///< As of the last commit.
+};
+
+/// Backs off chores that leave a disk full. A try that fails at once is not delayed, so writes resume soon.
+/// One that fails late, as after zeroing a segment, gets a growing pause: up to ten times its own length.
+class full_disk_backoff {
+public:
+  void note_chore(instant began, instant ended, bool is_full) {
+    const auto wasted_before = std::exchange(wasted_, is_full ? wasted_ + (ended - began) : duration{});
+    due_ = ended + (is_full ? std::min({wasted_before, 10 * (ended - began), longest_pause}) : duration{});
+  }
+  [[nodiscard]] bool is_due(instant now) const { return now >= due_; }
+
+private:
+  static constexpr duration longest_pause = std::chrono::seconds{8};
+  duration wasted_{};
+  instant due_ = instant::min();
 };
 
 /// Counts a step of `work`, which may be its first.

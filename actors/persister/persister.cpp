@@ -213,6 +213,7 @@ private:
     is_chore_running_ = false;
     store_->chore_done();
     notice_room();
+    backoff_.note_chore(m.began, m.ended, is_full_);
     // On a full disk an immediate retry is useless.
     if (!is_full_)
       begin_chore();
@@ -233,7 +234,8 @@ private:
   }
 
   void look_for_room() {
-    begin_chore();
+    if (!store_->is_full() || backoff_.is_due(clock().now()))
+      begin_chore();
     notice_room();
   }
 
@@ -325,6 +327,7 @@ private:
   bool is_busy_ = false;
   bool is_chore_running_ = false;
   background_pace pace_;
+  full_disk_backoff backoff_;
   std::optional<background_work> chores_; ///< Since the store last had none.
   bool is_chore_due_ = false;
   /// How often a full disk is checked, and how long without writes counts as a pause.

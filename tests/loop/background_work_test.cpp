@@ -45,6 +45,7 @@ public:
     return [this] { return std::make_unique<sink>(*this); };
   }
 
+  duration step_takes = 1ms;
   int chores_left = 0;
   bool has_chore_out = false;
   bool is_disk_full = false;
@@ -67,7 +68,7 @@ private:
 
   void take_step() {
     steps.push_back(now_);
-    now_ += 1ms;
+    now_ += step_takes;
   }
 
   instant& now_;
@@ -185,6 +186,21 @@ TEST_CASE("Z1 Z2 Z3: the peer learns within half a second that a full disk has r
     disk.store->is_disk_full = false;
     disk.let_pass(502ms, false);
     CHECK_FALSE(disk.is_reported_full);
+  }
+}
+
+TEST_CASE("Slow chores that leave a disk full back off, and quick ones keep their pace") {
+  for (const auto [takes, interval] : {std::array{1ms, 500ms}, {300ms, 3500ms}}) {
+    slow_disk disk;
+    disk.store->step_takes = takes;
+    disk.store->chores_left = all_steps;
+    disk.store->is_disk_full = true;
+    disk.commit();
+    disk.let_pass(70s, false);
+    const auto& steps = disk.store->steps;
+    REQUIRE(steps.size() == all_steps);
+    CHECK(steps[2] - steps[1] <= 1s);
+    CHECK((steps[all_steps - 1] - steps[all_steps - 2]) / 1ms == interval.count());
   }
 }
 
