@@ -77,6 +77,18 @@ std::string policy_for(std::string_view page) {
 
 } // namespace
 
+report report_while_starting(report_subject subject, bool is_disk_full) {
+  if (subject == report_subject::liveness)
+    return {report::ok, "alive, and starting"};
+  if (!is_disk_full)
+    return {report::unavailable, "not ready: this node is starting"};
+  if (subject == report_subject::metrics)
+    return {report::ok, "# TYPE troupe_disk_full gauge\ntroupe_disk_full 1\n"};
+  return {report::unavailable,
+          "not ready: this node is starting, and has found its disk full; free some space, but "
+          "delete nothing in the data directory"};
+}
+
 routes::routes(std::string own_host, std::string page)
     : own_host_{std::move(own_host)}, page_{std::move(page)}, page_policy_{policy_for(page_)} {}
 

@@ -19,6 +19,9 @@ struct caller {
   bool lacks_certificate = false; ///< It uses TLS without the certificate that this node asks for.
 };
 
+/// Returns the report of a node that has not opened its data yet. It knows no users, so anybody may read this.
+[[nodiscard]] resp::report report_while_starting(resp::report_subject subject, bool is_disk_full);
+
 class routes {
 public:
   /// `own_host` is the host in `--http`. `page` is the HTML of `/`.

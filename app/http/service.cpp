@@ -92,6 +92,7 @@ public:
   [[nodiscard]] asio::io_context& context() { return context_; }
 
   void attach(std::function<void(resp::report_order)> send) { send_ = std::move(send); }
+  void report_full_disk() { is_disk_full_ = true; }
 
   void renew(tls::shared_credentials credentials) {
     options_.credentials = std::move(credentials);
@@ -213,10 +214,7 @@ private:
     if (wanted == nullptr) {
       respond(one, std::get<response>(routed));
     } else if (!send_) {
-      respond(one,
-              wanted->subject == resp::report_subject::liveness
-                  ? text_response(200, "alive, and starting")
-                  : text_response(503, "not ready: this node is starting"));
+      respond(one, routes_.response_for(wanted->subject, report_while_starting(wanted->subject, is_disk_full_)));
     } else {
       one->waiting = open_request{std::move(*wanted), real_clock::now()};
       set_deadline(one, report_deadline);
@@ -289,6 +287,7 @@ private:
   asio::io_context context_{1};
   service_options options_;
   routes routes_;
+  bool is_disk_full_ = false;
   std::list<tcp::acceptor> acceptors_;
   std::vector<client_ptr> clients_;
   std::function<void(resp::report_order)> send_;
@@ -320,6 +319,10 @@ void service::stop() {
 
 void service::attach(std::function<void(resp::report_order)> send) {
   asio::post(loop_->context(), [this, send = std::move(send)] { loop_->attach(send); });
+}
+
+void service::report_full_disk() {
+  asio::post(loop_->context(), [this] { loop_->report_full_disk(); });
 }
 
 void service::renew(tls::shared_credentials credentials) {

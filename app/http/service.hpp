@@ -44,6 +44,8 @@ public:
 
   /// `send` passes an order to the node, and must not wait. The service has one order under way at most.
   void attach(std::function<void(resp::report_order)> send);
+  /// Until `attach`, probes and metrics then report that the start waits for disk space.
+  void report_full_disk();
   /// Closes the port and all connections, and waits for the thread. Only the owner calls it.
   void stop();
   /// Takes reloaded credentials, also for the connections that are open.

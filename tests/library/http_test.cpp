@@ -1,25 +1,14 @@
 // troupe::http within a process. tests/examples/upgrade_test.py has the rest.
-#include "actors/client/resp_client.hpp"
 #include "app/health/embedded_status.hpp"
 #include "tests/library/jobs.hpp"
 #include "tests/library/nodes.hpp"
+#include "tests/support/http_get.hpp"
 #include "troupe/http.hpp"
 #include "troupe/shards.hpp"
 
 namespace troupe::library {
 
-namespace {
-
-std::string http_get(const std::string& address, const std::string& path, const std::string& headers = {}) {
-  auto line = resp_client::connect(parse_endpoint(address).value(), patience);
-  line.send_plain("GET " + path + " HTTP/1.0\r\n" + headers + "\r\n", instant::clock::now() + patience);
-  std::string response;
-  while (line.is_open())
-    response += line.receive_bytes(patience);
-  return response;
-}
-
-} // namespace
+using testing::http_get;
 
 TEST_CASE("An embedded node's HTTP port asks for its password, and closes with the node") {
   nodes_of<replicated<jobs_1>> one{1};

@@ -3,6 +3,8 @@
 #include "tests/process/program.hpp"
 #include "tests/process/real_cluster.hpp"
 #include "tests/process/small_disks.hpp"
+#include "tests/support/free_ports.hpp"
+#include "tests/support/http_get.hpp"
 
 #include <thread>
 
@@ -68,9 +70,10 @@ TEST_CASE("disk trouble: no room for the own snapshot is a full disk, while writ
   await_disk_full(one, id, false);
 }
 
-TEST_CASE("disk trouble: a start that finds no room waits for it") {
+TEST_CASE("disk trouble: a start that finds no room waits for it, and reports that over HTTP") {
   TROUPE_NEEDS_SMALL_DISKS();
-  real_cluster one{1, {"--segment-size", "256KiB"}};
+  const auto web = "127.0.0.1:" + std::to_string(testing::free_port());
+  real_cluster one{1, {"--segment-size", "256KiB", "--http", web}};
   small_disks disks{one, 8};
   one.start_all();
   const auto id = one.await_level();
@@ -81,6 +84,9 @@ TEST_CASE("disk trouble: a start that finds no room waits for it") {
   disks.fill(id);
   const std::jthread frees_room{[&] {
     CHECK(comes_true([&] { return has_logged(one, id, "event=waiting_for_disk_space"); }));
+    CHECK(comes_true([&] { return testing::http_get(web, "/metrics").ends_with("troupe_disk_full 1\n"); }));
+    CHECK(testing::http_get(web, "/readyz").find("disk full") != std::string::npos);
+    CHECK(testing::http_get(web, "/livez").ends_with("alive, and starting\n"));
     disks.empty(id);
   }};
   one.start(id);

@@ -43,10 +43,12 @@ std::string with_remedy(const storage_error& fault, const node_settings& setting
   return fault.what() + (". This node needs a sound data directory. " + lost_disk_remedy(settings.id, has_quorum));
 }
 
-void start_when_room(const node_settings& settings, stop_signals& signals, const std::function<void()>& start) {
+void retry_while_disk_full(const node_settings& settings, stop_signals& signals,
+                           const std::function<void(std::unique_ptr<http::service>&)>& start) {
+  std::unique_ptr<http::service> web;
   for (auto pause = next_pause_for_room({});; pause = next_pause_for_room(pause)) {
     try {
-      return start();
+      return start(web);
     } catch (const io_error& failure) {
       if (const auto noted = sound_identity(settings); !failure.is_lack_of_room() || !noted || !noted->has_log)
         throw;
@@ -54,6 +56,8 @@ void start_when_room(const node_settings& settings, stop_signals& signals, const
                   "directory; the node then starts by itself\"",
                   in_log_quotes(failure.what()));
     }
+    if (web)
+      web->report_full_disk();
     discard_unfinished_snapshots(settings.data_directory);
     const auto signal = signals.wait(std::chrono::ceil<std::chrono::milliseconds>(pause));
     if (signal && signal->number != SIGHUP)

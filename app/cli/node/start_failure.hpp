@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/cli/node/pod.hpp"
+#include "app/http/service.hpp"
 #include "persistence/errors.hpp"
 
 #include <functional>
@@ -13,8 +14,10 @@ namespace troupe {
 /// Returns the message of `fault`. For damage it adds a remedy that this node's cluster can take.
 [[nodiscard]] std::string with_remedy(const storage_error& fault, const node_settings& settings);
 
-/// Calls `start`, and again while it finds no room on the disk. Returns when SIGTERM or SIGINT comes meanwhile.
+/// Calls `start`, and again while it finds no space on the disk. Returns when SIGTERM or SIGINT comes meanwhile.
 /// A new data directory that does not fit is an error in the setup, so that `io_error` is thrown.
-void start_when_room(const node_settings& settings, stop_signals& signals, const std::function<void()>& start);
+/// The HTTP service that `start` creates outlasts each try, and reports the full disk.
+void retry_while_disk_full(const node_settings& settings, stop_signals& signals,
+                           const std::function<void(std::unique_ptr<http::service>&)>& start);
 
 } // namespace troupe
