@@ -119,10 +119,11 @@ std::optional<refusal_notice> judge_membership(const link_identity& me, const he
     return !covers(theirs.levels.supported, me.levels.promised)
         ? level_too_low(me, theirs)
         : refusal_notice{link_refusal::joining, "the ticket is good; the leader is adding the disk"};
+  const bool has_quorum = is_replaceable(theirs.from, me.members.ids().incoming);
   if (!theirs.ticket.empty() && !me.members.has(theirs.from, theirs.disk))
     return refusal_notice{link_refusal::changed_disk,
                           "the ticket of " + node(theirs.from) + " is used or withdrawn; "
-                              + (record != nullptr && !is_invited ? used_ticket_remedy(theirs.from)
+                              + (record != nullptr && !is_invited ? used_ticket_remedy(theirs.from, has_quorum)
                                                                   : "get a new one with troupe member add")};
   if (is_invited)
     return refusal_notice{link_refusal::unknown_node, node(theirs.from) + " joins only with its ticket: give --ticket"};

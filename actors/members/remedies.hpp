@@ -16,7 +16,7 @@ namespace troupe {
 }
 
 /// For a member whose own data directory cannot be found. A replacement needs a quorum without that member.
-[[nodiscard]] inline std::string lost_disk_remedy(peer_id id, bool has_quorum = true) {
+[[nodiscard]] inline std::string lost_disk_remedy(peer_id id, bool has_quorum) {
   if (!has_quorum)
     return "If that is lost, no quorum is left: make a new cluster with troupe recover, or from a backup with "
            "troupe restore";
@@ -25,9 +25,9 @@ namespace troupe {
 }
 
 /// For a node that shows a ticket with which another disk has joined.
-[[nodiscard]] inline std::string used_ticket_remedy(peer_id id) {
+[[nodiscard]] inline std::string used_ticket_remedy(peer_id id, bool has_quorum) {
   return "start node " + std::to_string(id.value()) + " only on the data directory that has joined. "
-      + lost_disk_remedy(id);
+      + lost_disk_remedy(id, has_quorum);
 }
 
 } // namespace troupe

@@ -143,11 +143,12 @@ TEST_CASE("members: only the newest ticket lets a disk in, once, and only into i
 
   all.node(2).process.reset();
   all.node(2).data_directory += "-second";
+  require_end(run_to_end(all.with_ticket(2, {"--join", to_string(all.node(1).client)})), 1,
+              "the ticket is used: it lets one disk join, once; start node 2 only on the data directory that has "
+              "joined. If that is lost, no quorum is left");
   require_end(
-      run_to_end(all.with_ticket(2, {"--join", to_string(all.node(1).client)})), 1,
-      "the ticket is used: it lets one disk join, once; start node 2 only on the data directory that has joined");
-  require_end(run_to_end(all.with_ticket(2)), 5,
-              "used or withdrawn; start node 2 only on the data directory that has joined");
+      run_to_end(all.with_ticket(2)), 5,
+      "used or withdrawn; start node 2 only on the data directory that has joined. If that is lost, no quorum is left");
   other.invite(2, 1);
   other.node(2).data_directory = all.scratch / "node-2";
   require_end(run_to_end(other.with_ticket(2)), 5,

@@ -64,10 +64,11 @@ join_ticket check_ticket(const node_settings& node, const tls::shared_credential
   if (answer.is_lost())
     throw join_error{exit_code::unreachable,
                      words + "; give a member's client address, or leave --join out: the ticket names the members"};
+  const bool has_quorum = ticket.members.ids().incoming.size() >= 2; // The voters beside this node.
   const bool is_used = answer.text.find("the ticket is used") != std::string::npos;
   throw join_error{exit_code::failed,
                    words + "; "
-                       + (is_used ? used_ticket_remedy(ticket.id)
+                       + (is_used ? used_ticket_remedy(ticket.id, has_quorum)
                                   : "check the address, or get a new ticket with troupe member add")};
 }
 

@@ -4,6 +4,7 @@
 #include "actors/link/socket.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
+#include "actors/members/remedies.hpp"
 #include "app/cli/options/plain_text.hpp"
 #include "messages/shard_map.hpp"
 #include "persistence/data_directory.hpp"
@@ -71,12 +72,15 @@ std::string missing_ticket(node_settings& settings) {
   if (settings.ticket || !noted || !noted->is_refused || noted->founding == founding_step::founded)
     return {};
   const auto path = ticket_path(settings);
+  const auto remedy = is_replaceable(settings.id, noted->members)
+      ? fmt::format(
+          "if that volume is lost, run troupe member replace {} in another pod, and write its output to {} in this one",
+          settings.id.value(), path)
+      : "give this pod that volume. " + lost_disk_remedy(settings.id, false);
   return fmt::format(
       "event=waiting_for_ticket why={} remedy={}",
       in_log_quotes("the members know this node with another volume, and " + path + ": " + std::get<std::string>(read)),
-      in_log_quotes(fmt::format("if that volume is lost, run troupe member replace {} in another pod, and write its "
-                                "output to {} in this one",
-                                settings.id.value(), path)));
+      in_log_quotes(remedy));
 }
 
 } // namespace
