@@ -327,6 +327,8 @@ std::variant<std::string, shard_result> coordinator::command_for(const shard_cha
   const bool drains = change.what == shard_change::kind::drain;
   if (drains && !is_planned(change))
     return refuse("a drain needs feature level 3; run troupe upgrade finish, or rebalance on the other nodes");
+  if (auto why = why_undoes_drain(change, map, roster_); !why.empty())
+    return refuse(std::move(why));
   // A drained node may have lost its disk.
   auto resolved = resolve(drains ? shard_change{} : change, roster_, options_.shards.replicas);
   auto* command = std::get_if<change_command>(&resolved);

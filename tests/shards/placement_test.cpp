@@ -1,3 +1,4 @@
+#include "actors/shards/coordinator.hpp"
 #include "actors/shards/map/placement_rules.hpp"
 #include "actors/shards/map/placer.hpp"
 #include "actors/shards/routing/cluster_picture.hpp"
@@ -446,10 +447,24 @@ TEST_CASE("No plan sends shards to a node that is being drained, unless it is na
     CHECK(wanted_at_5() == 0);
   }
   SUBCASE("a rebalance") {
-    CHECK(all.change({}).starts_with("node 5 is giving up its shards"));
+    CHECK(why_undoes_drain({}, all.map(), all.roster).starts_with("node 5 is giving up its shards"));
     CHECK(all.change({.nodes = {peer_id{1}, peer_id{2}, peer_id{3}, peer_id{4}, peer_id{5}}}) == "");
     CHECK(wanted_at_5() > 0);
   }
+}
+
+TEST_CASE("Below level 3, too, a rebalance of all nodes waits for a node that is being removed") {
+  placed_cluster all{"----", std::nullopt, feature::shards};
+  all.finishes_moves = false;
+  all.apply(encode(std::get<change_command>(resolve({.nodes = {peer_id{1}, peer_id{2}, peer_id{3}}}, all.roster, 3))));
+  coordinator_options options;
+  options.self = peer_id{1};
+  coordinator node{options};
+  static_cast<void>(node.step(all.roster, all.now));
+  static_cast<void>(node.step(event::map_applied{std::make_shared<shard_map>(all.map())}, all.now));
+  const auto out = node.step(event::controller_asked{{.change = shard_change{}}, 1}, all.now);
+  REQUIRE(out.results.size() == 1);
+  CHECK(out.results.front().second.why.starts_with("node 4 is giving up its shards"));
 }
 
 TEST_CASE("A drain moves only its node's shards, also while another node is down") {

@@ -39,6 +39,15 @@ std::set<group_member> draining_members(const shard_map& map) {
   return draining;
 }
 
+std::string why_undoes_drain(const shard_change& change, const shard_map& map, const membership& roster) {
+  if (change.what == shard_change::kind::rebalance && change.nodes.empty())
+    for (const auto& each : draining_members(map))
+      if (is_in_roster(roster, each))
+        return "node " + text(each.id) + " is giving up its shards, as for a removal; wait until they have moved. "
+            + "To keep it, name all nodes in the rebalance: TROUPE SHARD REBALANCE NODE ...";
+  return {};
+}
+
 std::variant<change_command, std::string> resolve(const shard_change& change, const membership& roster,
                                                   std::uint32_t replicas) {
   change_command command{change.what, change.groups, {}, change.shard, replicas};
@@ -108,9 +117,6 @@ std::variant<shard_plan, std::string> plan_change(const shard_change& change, sh
   for (const auto& each : draining_members(map))
     if (facts.has(each) && drains)
       facts.nodes.erase(each.id);
-    else if (facts.has(each) && named.empty())
-      return "node " + text(each.id) + " is giving up its shards, as for a removal; wait until they have moved. "
-          + "To keep it, name all nodes in the rebalance: TROUPE SHARD REBALANCE NODE ...";
   if (!named.empty())
     std::erase_if(facts.nodes, [&](const auto& each) { return named.contains(each.first) == drains; });
   // Re-replication has left these nodes out. They stay out until they return.

@@ -19,6 +19,9 @@ namespace troupe::sharding {
 /// A silent node that re-replication has left out is not among them.
 [[nodiscard]] std::set<group_member> draining_members(const shard_map& map);
 
+/// Returns why a rebalance of all nodes must wait for a drain; empty if it need not.
+[[nodiscard]] std::string why_undoes_drain(const shard_change& change, const shard_map& map, const membership& roster);
+
 /// Names each node of `change` with its disk. Otherwise returns why it cannot.
 [[nodiscard]] std::variant<change_command, std::string> resolve(const shard_change& change, const membership& roster,
                                                                 std::uint32_t replicas);
