@@ -11,11 +11,11 @@ namespace troupe {
 namespace {
 
 /// Returns an empty string if no version has a layout.
-std::string encode_layouts(const state_machine& machine) {
+std::string encode_layouts(const state_machine& machine, program_version highest) {
   std::string bytes;
   wire_writer out{bytes};
   bool has_any = false;
-  for (unsigned version = 1; version <= machine.highest_program_version(); ++version) {
+  for (unsigned version = 1; version <= highest; ++version) {
     const auto layout = machine.saved_layout(static_cast<program_version>(version));
     has_any = has_any || !layout.empty();
     out.put(static_cast<std::uint32_t>(layout.size()));
@@ -57,12 +57,11 @@ void require_layouts(const state_machine& machine, std::string_view recorded, pr
 
 } // namespace
 
-void check_and_record_layouts(file_system& files, const std::string& directory, const state_machine& machine,
-                              program_version used) {
-  const auto own = encode_layouts(machine);
+void check_and_record_layouts(file_system& files, const std::string& path, const state_machine& machine,
+                              program_version used, program_version highest) {
+  const auto own = encode_layouts(machine, highest);
   if (own.empty())
     return;
-  const auto path = directory + "/layout";
   const auto recorded = read_layouts(files, path);
   try {
     require_layouts(machine, recorded, used);

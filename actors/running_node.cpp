@@ -335,6 +335,9 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   directory_->remember_log();
   log_recovery(options.self, *directory_, store->report());
   const auto used_version = store->report().records > 0 ? version_in(levels_now.own.promised) : program_version{};
+  if (options.shards)
+    check_and_record_layouts(files, directory_->path() + "/shard-layout", *options.shards->factory->make(0),
+                             used_version, options.shards->factory->highest_program_version());
 
   auto remotes = options.peers;
   remotes.erase(options.self);
@@ -387,7 +390,9 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   if (shards_)
     shards_->attach(troupe_.peer, replicas);
   if (program) // `make_peer` has checked the snapshot, so no layout is recorded that contradicts it.
-    check_and_record_layouts(files, directory_->path(), *program, used_version);
+    check_and_record_layouts(files, directory_->path() + "/layout", *program, used_version,
+                             options.shards ? options.shards->factory->highest_program_version()
+                                            : program->highest_program_version());
 
   std::map<peer_id, acquaintance> known;
   for (const auto& [id, disk] : directory_->known_peers())

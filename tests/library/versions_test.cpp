@@ -256,6 +256,22 @@ TEST_CASE("A changed state is reported without a snapshot too, but appended fiel
   CHECK_THROWS_WITH((changed{one.system, config}), Contains(file.c_str()));
 }
 
+template <class State>
+struct shards_of final : shard_factory {
+  std::shared_ptr<state_machine> make(shard_id) override { return std::make_shared<replicated_machine<State>>(); }
+};
+
+TEST_CASE("A changed state of the shards is reported at the start, but an appended field starts") {
+  const nodes_of<> one{1};
+  const auto start = [&](auto state) {
+    sharded_node node{one.config(0), {.shards = 3, .replicas = 1}, std::make_shared<shards_of<decltype(state)>>()};
+    REQUIRE(eventually([&] { return node.read(0, "").get().is_answered(); }));
+  };
+  start(state_with<int>{});
+  CHECK_THROWS_WITH(start(state_with<float>{}), Contains("changed without a conversion: its field 1"));
+  start(state_with<int, int>{});
+}
+
 TEST_CASE("An exception names its place and the way back, and a mended program passes the entry") {
   job_nodes one{1};
   std::promise<std::string> words;

@@ -408,6 +408,29 @@ TEST_CASE("A lent copy becomes the shard without a build, and changes no snapsho
   CHECK(target.text() == "a");
 }
 
+TEST_CASE("A replica that cannot reproduce a move's hash stops, or takes the shard if it checks no hashes") {
+  auto source = plain::first_owner();
+  source.write("a");
+  plain::group target;
+  plain::group checking;
+  plain::group trusting;
+  trusting.machine = std::make_shared<host>(
+      host::parts{1, {.factory = std::make_shared<plain::timed_texts>(), .checks_hashes = false}});
+  CHECK(plain::move_shard(source, target, 2, [&](plain::group& at, operation_kind kind, move_step asked) {
+    if (&at == &source)
+      return true;
+    ++asked.hash; // As another program has logged it.
+    trusting.step(kind, asked);
+    if (kind == operation_kind::activate)
+      CHECK_THROWS_WITH(checking.step(kind, asked), doctest::Contains("copy of shard 0 differs"));
+    else
+      checking.step(kind, asked);
+    return true;
+  }));
+  trusting.write("b");
+  CHECK(trusting.text() == "ab");
+}
+
 TEST_CASE("A move needs room only at the nodes that lack its shard, beside the earlier moves") {
   router_options options;
   options.shards = 2;

@@ -175,7 +175,7 @@ void hosted_shard::step_at_target(operation_kind kind, const move_step& asked) {
   if (kind == operation_kind::add_part && asked.part == parts_) {
     add_part(asked);
   } else if (kind == operation_kind::seal && phase_ == move_phase::replaying) {
-    if (!unfinished_.empty() || count_ != asked.count || report().hash != asked.hash)
+    if (!unfinished_.empty() || count_ != asked.count || (around_->checks_hashes && report().hash != asked.hash))
       return;
     phase_ = move_phase::sealed;
     if (asked.epoch == first_epoch_of(asked.move)) // A repair notes the copy's rank, for its next salvager.
@@ -183,6 +183,11 @@ void hosted_shard::step_at_target(operation_kind kind, const move_step& asked) {
   } else if (kind == operation_kind::activate && phase_ == move_phase::sealed) {
     phase_ = move_phase::activated;
     epoch_ = asked.epoch;
+  } else if (kind == operation_kind::activate && phase_ == move_phase::replaying && !is_repair) {
+    // Another replica has sealed its copy, and the source has released the shard. This one would skip its writes.
+    throw std::runtime_error{"this replica's copy of shard " + std::to_string(id_)
+                             + " differs from the one that was moved. Its state machine has changed, or is not "
+                               "deterministic; see \"Replicas that differ\" in docs/develop/versions.md"};
   } else if (kind == operation_kind::discard && copied_move() != 0) {
     phase_ = move_phase::discarded;
     drop_state();

@@ -26,6 +26,7 @@ struct shard_surroundings {
   /// Offers a copy that shares a leaving shard's memory to this node's replica of the move's target.
   std::function<void(shard_id, std::uint64_t move, std::shared_ptr<shard_copy>)> lend = {};
   std::shared_ptr<lent_copies> borrowed = {}; ///< What the node's other replicas have offered.
+  bool checks_hashes = true; ///< Whether a seal needs the logged hash. The mover compares the hashes either way.
 };
 
 /// Applies a shard's commands and move steps. It refuses a step of an earlier move, and ignores a repeated step.
