@@ -491,6 +491,30 @@ class SourceFailover(Case):
         importer.wait_for_line(f"is not the master that Sentinel names; go on with --from {new.address}")
         start_import(self, new, [node], "--finish").require_end(0)
 
+    def test_no_run_finishes_at_a_paused_master_whose_replica_was_promoted(self):
+        for shape in [1], [3, "--sharded"]:
+            (old, new), node = self.pair(), self.cluster(*shape, level=3)[0]
+            staying = self.source("--replicaof", "127.0.0.1", old.port)
+            wait_for(lambda: staying("EXISTS", "n"), "the second replica")
+            importer = follow(self, old, [node])
+            old("CLIENT", "PAUSE", 900_000, "WRITE")
+            wait_for(lambda: new.info("master_repl_offset") == old.info("master_repl_offset"), "the replica")
+            importer.wait_for_line("switching is safe")
+            new("REPLICAOF", "NO", "ONE")
+            new("INCR", "n")
+            advice = f"has a replica that was promoted; go on with --from {new.address}"
+            importer.wait_for_line(advice)
+            start_import(self, old, [node], "--finish").wait_for_line(advice)
+            start_import(self, new, [node], "--finish").require_end(0, "resumed at offset")
+            self.assertEqual(node("GET", "n"), b"2")
+
+    def test_a_dead_replica_and_another_name_of_the_master_do_not_prevent_the_switch(self):
+        (master, replica), [node] = self.pair(), self.cluster(1, level=3)
+        follow(self, master, [node]).kill()
+        replica.kill()
+        master("PUBLISH", "__sentinel__:hello", f"127.0.0.1,26379,{'a' * 40},0,shop,localhost,{master.port},0")
+        start_import(self, master, [node], "--finish").require_end(0)
+
     def test_an_import_that_began_at_a_replica_finishes_there(self):
         (master, replica), [node] = self.pair(), self.cluster(1)
         follow(self, replica, [node]).kill()

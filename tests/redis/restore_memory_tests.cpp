@@ -43,7 +43,7 @@ void fill_uniformly(state_machine& store, std::uint64_t seed) {
 }
 
 TEST_CASE("a restore expects no more live bytes than its keys had, and hardly fewer than they get") {
-  constexpr backup::key_commands::target node{.has_merge = true, .has_level_3 = true};
+  constexpr backup::key_commands::target node{.has_merge = true, .has_newer_commands = true};
   for (std::uint64_t seed = 1; seed <= 120; ++seed) {
     CAPTURE(seed);
     state_machine source{false};

@@ -28,8 +28,8 @@ dry_run::dry_run(patient_client& client, endpoint_list at) : client_{client}, at
     throw given_up{exit_code::failed,
                    to_string(at_) + ": this port serves clients of Redis Cluster; give a node's --client"};
   target_.has_merge = has_feature(info_field("raft_feature_level"), feature::imports);
-  target_.has_level_3 = has_feature(info_field("raft_feature_level"), feature::staged_imports);
-  target_.has_level_4 = has_feature(info_field("raft_feature_level"), feature::copy_with_due_fields);
+  target_.has_newer_commands = has_feature(info_field("raft_feature_level"), feature::staged_imports);
+  target_.copies_due_fields = has_feature(info_field("raft_feature_level"), feature::copy_with_due_fields);
   has_only_strings_ = info_.find("\nraft_feature_level:0\r") != info_.npos;
 }
 
@@ -117,7 +117,7 @@ void dry_run::check_permissions() {
 
 kv::eviction_policy dry_run::policy() const {
   const auto named = kv::eviction_policy_of(info_text("maxmemory_policy"));
-  return named && target_.has_level_3 ? *named : kv::eviction_policy::noeviction;
+  return named && target_.has_newer_commands ? *named : kv::eviction_policy::noeviction;
 }
 
 std::optional<std::uint64_t> dry_run::capacity(kv::eviction_policy policy) const {

@@ -148,7 +148,7 @@ std::optional<key_commands::outcome> key_commands::try_make(rdb_reader& from, co
   bool has_begun = false;
   const auto count = [&](const kv::record& part) {
     count_part(key, part, totals);
-    if (totals.has_field_deadlines && !node_.has_level_3)
+    if (totals.has_field_deadlines && !node_.has_newer_commands)
       throw unreadable{key.in_words()
                        + " has fields that expire, which needs feature level 3; first run troupe upgrade finish"};
   };

@@ -33,9 +33,10 @@ public:
   /// What the node accepts.
   struct target {
     std::size_t argument_bytes = std::size_t{32} << 20; ///< Its `--max-argument-size`.
-    bool has_merge = false;   ///< The cluster has feature level 2 already, so no large stream needs to go whole.
-    bool has_level_3 = false; ///< Its fields can expire, it executes staged commands, and its strings pass 16 MiB.
-    bool has_level_4 = false; ///< Its COPY takes fields that are due.
+    bool has_merge = false; ///< The cluster has feature level 2 already, so no large stream needs to go whole.
+    bool has_newer_commands =
+        false; ///< Its fields can expire, it executes staged commands, and its strings pass 16 MiB.
+    bool copies_due_fields = false; ///< Its COPY takes fields that are due.
 
     /// Returns how many bytes the node surely takes in one command.
     [[nodiscard]] std::size_t command_bytes() const;

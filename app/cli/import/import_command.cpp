@@ -2,6 +2,7 @@
 
 #include "app/cli/backup/given_up.hpp"
 #include "app/cli/backup/mapped_file.hpp"
+#include "app/cli/import/former_replicas.hpp"
 #include "app/cli/import/import_target.hpp"
 #include "app/cli/import/replication_link.hpp"
 #include "app/cli/import/stream_decoder.hpp"
@@ -76,6 +77,7 @@ struct followed_source {
   bool is_streaming = false;
   instant stored_at{}; ///< When all its stores last got its position.
   std::optional<endpoint> sentinel_master;
+  former_replicas replicas;
 };
 
 /// What the masters of the source report together.
@@ -199,10 +201,23 @@ private:
       auto& added = sources_.emplace_back(sources_.size(), settings_, each, notify);
       if (resumes && std::ranges::any_of(target_->positions_of(added.number), &source_position::is_of_master))
         added.link.expect_master();
-      if (const auto master = added.link.require_status().replica_of)
+      const auto status = added.link.require_status();
+      for (const auto& stored : target_->positions_of(added.number))
+        if (resumes && stored.history == status.history)
+          added.replicas.add(stored.replicas);
+      added.replicas.add(status.replicas);
+      if (const auto& master = status.replica_of)
         print("the source is a replica: before the switch, pause its master " + in_plain(to_string(*master), 300)
               + ", and let the replica catch up");
     }
+  }
+
+  /// Only the position of a single master has space for its replicas. In a Redis Cluster, the others report a failover.
+  [[nodiscard]] source_position position_at(const followed_source& from, std::int64_t offset, unsigned database) const {
+    source_position position{from.link.history(), offset, database, from.link.needs_master()};
+    if (sources_.size() == 1 && target_->limits().has_newer_commands)
+      position.replicas = from.replicas.all();
+    return position;
   }
 
   [[nodiscard]] std::int64_t sum_of_offsets() const {
@@ -283,8 +298,7 @@ private:
     for (auto& each : sources_)
       keys += load_file(each, files[each.number]);
     for (auto& each : sources_) {
-      each.position.history = each.link.history();
-      each.position.is_of_master = each.link.needs_master();
+      each.position = position_at(each, each.position.offset, each.position.database);
       target_->apply(each.number, {}, each.position, true);
     }
     remedy_ = how_to_resume;
@@ -320,7 +334,7 @@ private:
   /// Returns the memory for its keys, together with `bytes_before` for those of the earlier files.
   std::uint64_t check_file(const followed_source& from, const spool& file, std::uint64_t bytes_before) {
     const auto found = walk_file(from, file, "checking", [](const imported_command&) {});
-    if (found.long_string && !target_->limits().has_level_3)
+    if (found.long_string && !target_->limits().has_newer_commands)
       throw given_up{exit_code::failed,
                      *found.long_string + " is a string of over 16 MiB, which SETBIT, APPEND and the like change only "
                          + "from feature level 3 on; first run troupe upgrade finish --at " + to_string(settings_.at)};
@@ -408,7 +422,7 @@ private:
     if (!step && !is_for_all)
       return false;
     const auto writes = step ? step->writes : 0;
-    from.position = {from.link.history(), decoder.offset(), decoder.database(), from.link.needs_master()};
+    from.position = position_at(from, decoder.offset(), decoder.database());
     target_->apply(from.number, std::move(step).value_or(import_step{}), from.position, is_for_all);
     from.link.acknowledge(decoder.offset());
     writes_ += writes;
@@ -419,8 +433,20 @@ private:
     return true;
   }
 
+  /// Returns a `source_report::doubt` if another master seems to have taken this one's place; empty otherwise.
+  [[nodiscard]] std::string why_replaced(const followed_source& from, const source_status& status) const {
+    // Sentinel may know the source by another address. But a failover takes its replicas away, and promotes one.
+    if (const auto& named = from.sentinel_master; named && *named != from.link.master().address
+        && (status.replicas.empty() || std::ranges::count(from.replicas.all(), *named) > 0))
+      return "is not the master that Sentinel names; go on with --from " + in_plain(to_string(*named), 300);
+    if (const auto successor = from.replicas.find_successor(status, settings_.source_access))
+      return "has a replica that was promoted; go on with --from " + in_plain(to_string(*successor), 300)
+          + ", or stop that server if your service does not use it";
+    return {};
+  }
+
   /// Asks every master for its role, its slots and its offset. Throws if one is no longer the master of those slots.
-  source_report ask_masters() {
+  source_report ask_masters(bool is_quiet) {
     std::int64_t sum = 0;
     std::set<std::string> topologies;
     for (auto& each : sources_) {
@@ -431,10 +457,9 @@ private:
         return {{}, "does not reply"};
       if (its->is_failing_over)
         return {{}, "is in a failover"};
-      // Sentinel may know the source by another address. But a failover also takes its replicas away.
-      if (const auto& named = each.sentinel_master;
-          named && *named != each.link.master().address && !its->replica_of && !its->has_replicas)
-        return {{}, "is not the master that Sentinel names; go on with --from " + in_plain(to_string(*named), 300)};
+      each.replicas.add(its->replicas);
+      if (auto why = is_quiet && sources_.size() == 1 && !its->replica_of ? why_replaced(each, *its) : ""; !why.empty())
+        return {{}, std::move(why)};
       sum += its->offset;
       topologies.insert(its->topology);
     }
@@ -446,7 +471,7 @@ private:
   /// Shows the lag. Returns whether switching is safe. No master is behind its position, so equal sums mean that each
   /// is at its own.
   bool compare_offsets(std::int64_t offset, bool is_quiet) {
-    const auto source = ask_masters();
+    const auto source = ask_masters(is_quiet);
     const bool is_safe = source.offset == offset && is_quiet;
     if (is_safe && !is_reported_safe_)
       print("switching is safe while the source's clients stay stopped: no write for 2 s, and both offsets are "

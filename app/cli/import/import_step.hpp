@@ -2,6 +2,7 @@
 /// What one log entry imports, and where that leaves the import.
 #pragma once
 
+#include "actors/link/endpoint.hpp"
 #include "app/cli/backup/key_commands.hpp"
 #include "app/commands/rdb/import.hpp"
 #include "app/protocol/slots.hpp"
@@ -13,6 +14,7 @@
 #include <optional>
 #include <sstream>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace troupe::importing {
@@ -28,19 +30,24 @@ struct source_position {
   std::int64_t offset = 0;   ///< Of the last byte before this place.
   unsigned database = 0;     ///< The source does not repeat SELECT when a replica resumes.
   bool is_of_master = false; ///< The import has followed a master, so no replica can tell that it is complete.
+  std::vector<endpoint> replicas = {}; ///< Those that the master has had.
 
   friend bool operator==(const source_position&, const source_position&) = default;
 };
 
 /// A store's positions, by `source_master::name`. It keeps them as text, with a line for each.
 /// A plus before the offset stands for `is_of_master`. Earlier releases read that as the same number.
+/// Each of its `replicas` comes before it, as `replica 0 0 HOST:PORT`. Release 0.4 reads that as an unknown master.
 using position_list = std::map<std::string, source_position>;
 
 [[nodiscard]] inline std::string text_of(const position_list& positions) {
   std::ostringstream out;
-  for (const auto& [name, each] : positions)
+  for (const auto& [name, each] : positions) {
+    for (const auto& replica : each.replicas)
+      out << "replica 0 0 " << to_string(replica) << '\n';
     out << each.history << (each.is_of_master ? " +" : " ") << each.offset << ' ' << each.database
         << (name.empty() ? "" : ' ' + name + '\n');
+  }
   return out.str();
 }
 
@@ -53,7 +60,10 @@ using position_list = std::map<std::string, source_position>;
       break;
     std::string name;
     in >> name;
-    all[name] = found;
+    if (found.history != "replica")
+      all[name] = std::exchange(found, {});
+    else if (const auto replica = parse_endpoint(name))
+      found.replicas.push_back(*replica);
   }
   return all;
 }

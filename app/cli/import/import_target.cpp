@@ -21,7 +21,7 @@ import_target::import_target(const import_settings& settings)
     const backup::dry_run checks{patient, settings.at};
     limits_ = {checks.target(), checks.info_field("shards") > 0};
     memory_room_ = checks.capacity(checks.policy());
-    if (limits_.is_sharded ? limits_.has_level_3 : limits_.has_merge)
+    if (limits_.is_sharded ? limits_.has_newer_commands : limits_.has_merge)
       break;
     const auto info = patient.ask({"INFO", "raft"});
     backup::require_done(settings.at, info);
@@ -93,7 +93,7 @@ std::vector<resp_reply> import_target::ask_stores(std::initializer_list<std::str
 
 std::string import_target::failure_in_words(const std::string& failure) const {
   const bool needs_level_3 = failure.find("only the first 16 MiB") != std::string::npos
-      || (!limits_.has_level_3 && failure.starts_with("APPEND"));
+      || (!limits_.has_newer_commands && failure.starts_with("APPEND"));
   const auto words = "the cluster has refused " + in_plain(failure, 600);
   if (failure.find("fields that are due") != std::string::npos)
     return words
@@ -101,7 +101,7 @@ std::string import_target::failure_in_words(const std::string& failure) const {
           "without it";
   if (!needs_level_3)
     return words + "; have the source's clients do without that form of the command";
-  return limits_.has_level_3 ? words : words + "; first run troupe upgrade finish, which allows 48 MiB";
+  return limits_.has_newer_commands ? words : words + "; first run troupe upgrade finish, which allows 48 MiB";
 }
 
 std::optional<bool> import_target::is_still_following() {
@@ -131,7 +131,7 @@ void import_target::follow(const std::vector<source_master>& masters) {
   constexpr std::size_t most_masters = 256;
   if (masters.size() > most_masters)
     throw backup::given_up{exit_code::failed, "the source has over 256 masters; restore their RDB files instead"};
-  if (masters.size() > 1 && !limits_.has_level_3)
+  if (masters.size() > 1 && !limits_.has_newer_commands)
     throw backup::given_up{exit_code::failed,
                            "an import of several masters needs feature level 3; first run troupe upgrade finish --at "
                                + to_string(settings_.at)};

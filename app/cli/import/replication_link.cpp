@@ -28,6 +28,18 @@ std::string field_of_info(const std::string& info, const std::string& name) {
   return at == info.npos ? "" : info.substr(begin, info.find('\r', begin) - begin);
 }
 
+/// Reads `ip=HOST,port=PORT,...`. An importer has the port 0.
+std::optional<endpoint> replica_in(const std::string& field) {
+  const auto at = field.find(",port=");
+  if (!field.starts_with("ip=") || at == std::string::npos)
+    return std::nullopt;
+  const auto port = strict_integer(field.substr(at + 6, field.find(',', at + 6) - at - 6)).value_or(0);
+  return port == 0 ? std::nullopt
+                   : parse_endpoint(to_string(endpoint{field.substr(3, at - 3), static_cast<std::uint16_t>(port)}));
+}
+
+} // namespace
+
 std::optional<source_status> status_in_info(const std::string& info) {
   const auto offset = strict_integer(field_of_info(info, "master_repl_offset"));
   if (!offset)
@@ -40,12 +52,11 @@ std::optional<source_status> status_in_info(const std::string& info) {
                       field_of_info(info, "master_failover_state") == "waiting-for-sync"};
   if (const auto port = strict_integer(field_of_info(info, "master_port")))
     found.replica_of = {field_of_info(info, "master_host"), static_cast<std::uint16_t>(*port)};
-  for (auto i = 0; !found.has_replicas && !field_of_info(info, "slave" + std::to_string(i)).empty(); ++i)
-    found.has_replicas = field_of_info(info, "slave" + std::to_string(i)).find(",port=0,") == std::string::npos;
+  for (auto i = 0; !field_of_info(info, "slave" + std::to_string(i)).empty(); ++i)
+    if (const auto replica = replica_in(field_of_info(info, "slave" + std::to_string(i))))
+      found.replicas.push_back(*replica);
   return found;
 }
-
-} // namespace
 
 replication_link::replication_link(const import_settings& settings, source_master master, listener notify)
     : settings_{settings}, master_{std::move(master)}, notify_{std::move(notify)},

@@ -20,9 +20,12 @@ struct source_status {
   bool has_lost_master = false; ///< It is a replica whose link is down, so it may lack writes.
   bool is_failing_over = false; ///< FAILOVER holds its clients' writes back.
   std::optional<endpoint> replica_of = {};
-  std::string topology = {}; ///< See `source_cluster::topology`.
-  bool has_replicas = false; ///< Importers do not count.
+  std::string topology = {};           ///< See `source_cluster::topology`.
+  std::vector<endpoint> replicas = {}; ///< Importers do not count.
 };
+
+/// Returns nothing unless `info` has a replication offset.
+[[nodiscard]] std::optional<source_status> status_in_info(const std::string& info);
 
 /// Failures throw `backup::given_up`, or `must_begin_again` if the source cannot continue its stream.
 class replication_link {

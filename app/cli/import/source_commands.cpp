@@ -54,7 +54,7 @@ void drop_comparison(source_command& command) {
 /// A source sends a COPY only if it has copied, so REPLACE changes nothing. Only Redis copies fields that are due.
 void mark_copy(source_command& command, const import_limits& limits, const source_master& from) {
   command.emplace_back("REPLACE");
-  if (limits.has_level_4 && !from.is_valkey)
+  if (limits.copies_due_fields && !from.is_valkey)
     command.emplace_back(commands::with_due_fields);
 }
 
@@ -122,7 +122,7 @@ void adapt_to_troupe(source_command& command, const import_limits& limits, const
     make_repeatable(command);
   } else if (name == "set") {
     drop_comparison(command);
-  } else if (name == "hsetex" && !limits.has_level_3 && command.size() > 5 && is_word(command[2], "keepttl")
+  } else if (name == "hsetex" && !limits.has_newer_commands && command.size() > 5 && is_word(command[2], "keepttl")
              && is_word(command[3], "fields")) { // HINCRBYFLOAT of Redis 8.
     command[0] = "HSET";
     command.erase(command.begin() + 2, command.begin() + 5);

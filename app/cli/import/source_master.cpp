@@ -64,7 +64,8 @@ void sentinel_choice::note(const std::string& hello) {
   std::istringstream in{hello};
   for (std::string word; words.size() <= count && std::getline(in, word, ',');)
     words.push_back(word);
-  if (const auto its = words.size() == count ? strict_integer(words[master_epoch]).value_or(-1) : -1; its >= epoch) {
+  if (const auto its = words.size() == count ? strict_integer(words[master_epoch]).value_or(-1) : -1;
+      its >= epoch && its > 0) {
     master = {words[master_host], static_cast<std::uint16_t>(strict_integer(words[master_port]).value_or(0))};
     epoch = its;
   }

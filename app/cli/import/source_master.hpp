@@ -29,7 +29,7 @@ struct source_master {
 
 /// The master that Sentinel names. Each sentinel publishes it every two seconds, so it is in the source's stream.
 struct sentinel_choice {
-  /// Takes a message of the channel `__sentinel__:hello`. The highest epoch counts.
+  /// Takes a message of the channel `__sentinel__:hello`. The highest epoch counts, and 0 means no failover yet.
   void note(const std::string& hello);
 
   std::optional<endpoint> master;

@@ -44,7 +44,7 @@ struct command_size {
   /// Below level 3, a command within the default size is tried: a node does not report its limit.
   [[nodiscard]] std::string excess(const import_limits& limits) const {
     constexpr std::size_t most_length_bytes = 4; // Of a staged word.
-    const bool stages = limits.has_level_3;
+    const bool stages = limits.has_newer_commands;
     const auto most_longest = stages ? kv::max_answer_bytes : limits.argument_bytes;
     const auto most_words = stages ? commands::most_staged_words : import_step::most_words;
     const auto most_bytes =
@@ -157,7 +157,8 @@ void stream_decoder::add_write(const std::string& name, backup::words command) {
     refusal_ = what + " in database " + std::to_string(database_) + ", and a cluster has 0 to 15; move those keys";
   else if (const auto why = find_slot(*row, views); !why.empty())
     refusal_ = what + std::string{why};
-  else if (name != "restore" && has_feature(row->level_for(views), feature::newer_commands) && !limits_.has_level_3)
+  else if (name != "restore" && has_feature(row->level_for(views), feature::newer_commands)
+           && !limits_.has_newer_commands)
     refusal_ = what + ", which needs feature level 3; first run troupe upgrade finish";
   else if (name.starts_with("flush") && !master_.slots.all())
     add_flush_of_slots(master_.range_words(), name == "flushall");
@@ -165,8 +166,8 @@ void stream_decoder::add_write(const std::string& name, backup::words command) {
     add_restore_in_parts(command, what);
   else if (const auto excess = size.excess(limits_); !excess.empty())
     refusal_ = what + " with " + excess + "; have its clients write less at once"
-        + (limits_.has_level_3 ? "" : ", or first run troupe upgrade finish");
-  else if (limits_.has_level_3 && !size.fits(limits_))
+        + (limits_.has_newer_commands ? "" : ", or first run troupe upgrade finish");
+  else if (limits_.has_newer_commands && !size.fits(limits_))
     add_staged(command);
   else
     add_whole(name, std::move(command));
@@ -186,7 +187,7 @@ std::string_view stream_decoder::find_slot(const commands::command& row, command
 
 void stream_decoder::add_flush_of_slot(const std::string& number) {
   const auto slot = static_cast<std::size_t>(strict_integer(number).value_or(slot_count));
-  if (!limits_.has_level_3)
+  if (!limits_.has_newer_commands)
     refusal_ =
         "the source has executed CLUSTER FLUSHSLOT, which needs feature level 3; first run troupe upgrade finish";
   else if (slot < slot_count && master_.slots[slot])

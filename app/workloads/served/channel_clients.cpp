@@ -18,14 +18,14 @@ constexpr unsigned most_channel_tries = 4;
 class channel_clients final : public redis_clients {
 public:
   channel_clients(redis_cluster& cluster, dice& chance, feature_level wanted_level)
-      : redis_clients{cluster, chance}, has_level_3_{has_feature(wanted_level, feature::stored_messages)} {}
+      : redis_clients{cluster, chance}, stores_messages_{has_feature(wanted_level, feature::stored_messages)} {}
 
   void ask(line_id line, peer_id node) override {
     if (subscribers_.size() < most_subscribers && chance_.chance(30))
       return subscribe(node);
     const auto message = seen_.begin_publish();
     const auto key = key_in(chance_.below(2), "published");
-    if (cluster_.is_sharded() && has_level_3_ && chance_.chance(25))
+    if (cluster_.is_sharded() && stores_messages_ && chance_.chance(25))
       return publish_once(node, message, key);
     switch (chance_.below(5)) {
     case 0:
@@ -119,7 +119,7 @@ private:
       cluster_.after(up_to(10'000), [this, line] { cluster_.hang_up(line); });
   }
 
-  bool has_level_3_; ///< Below it, a retry publishes no message of a shard.
+  bool stores_messages_; ///< Below it, a retry publishes no message of a shard.
   channel_checker seen_;
   std::string last_acknowledged_;
   std::map<line_id, subscription> subscribers_;
