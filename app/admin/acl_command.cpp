@@ -121,13 +121,21 @@ void get_user(node_call& c) {
   }
 }
 
+/// Released tools recognise an untouched `default` by Redis 7.0's line. With 7.2's, they would restore no password.
+std::string listed_line(node_call& c, const std::string& name) {
+  const auto line_of = [&](const std::optional<users::user>& who) {
+    return "user " + name + " " + users::joined(who.value_or(users::user{}).rules());
+  };
+  const auto stored = line_of(c.node.access.find(name, c.node.requirepass()));
+  return stored == "user default on nopass ~* &* +@all" ? stored : line_of(user_named(c, name));
+}
+
 void list_users(node_call& c) {
   const bool with_rules = c.is(1, "list");
   const auto& all = c.node.access.table().all();
   c.reply.array(all.size());
   for (const auto& [name, rules] : all)
-    c.reply.bulk(with_rules ? "user " + name + " " + users::joined(user_named(c, name).value_or(users::user{}).rules())
-                            : name);
+    c.reply.bulk(with_rules ? listed_line(c, name) : name);
 }
 
 void show_denials(node_call& c) {
@@ -145,7 +153,7 @@ void show_denials(node_call& c) {
   c.reply.array(count);
   for (std::size_t i = 0; i < count; ++i) {
     const auto& one = all[i];
-    const bool has_ids = has_feature(c.node.level, feature::newer_commands);
+    const bool has_ids = has_feature(c.node.coming_level(), feature::newer_commands);
     c.reply.map(has_ids ? 10 : 7);
     c.reply.bulk("count");
     c.reply.integer(one.count);

@@ -71,7 +71,7 @@ void greet(node_call& c) {
   reply.bulk("server");
   reply.bulk("redis");
   reply.bulk("version");
-  reply.bulk(redis_version_at(c.node.level).text);
+  reply.bulk(redis_version_at(c.node.coming_level()).text);
   reply.bulk("proto");
   reply.integer(resp3 ? 3 : 2);
   reply.bulk("id");

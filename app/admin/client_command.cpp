@@ -130,7 +130,7 @@ void no_touch(node_call& c) {
   if (!c.is(2, "on") && !c.is(2, "off"))
     return c.reply.error(syntax_error);
   c.client.no_touch = c.is(2, "on");
-  if (c.client.no_touch && !has_feature(std::max(c.node.level, c.node.promised), feature::no_touch))
+  if (c.client.no_touch && !has_feature(c.node.coming_level(), feature::no_touch))
     c.actions.emplace_back(client_action::log_ignored{"CLIENT NO-TOUCH below feature level 4"});
   c.reply.ok();
 }

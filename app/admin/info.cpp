@@ -62,7 +62,7 @@ double fraction(std::uint64_t part, std::uint64_t whole) {
 void server(const info_writer& to) {
   utsname system{};
   (void)::uname(&system);
-  to.line("redis_version", redis_version_at(to.node.level).text);
+  to.line("redis_version", redis_version_at(to.node.coming_level()).text);
   to.line("redis_git_sha1", "00000000");
   to.line("redis_git_dirty", 0);
   to.line("redis_mode", to.asker.mode());

@@ -163,7 +163,7 @@ dispatch_result log_and_deny(const connection_call& c, const denial& denied) {
   log_denial(connection.node, connection.client, denied, connection.client.as.user);
   if (c.row.has(audited))
     connection.actions.emplace_back(audit_of(connection.node, connection.client, c.arguments, false));
-  return deny(c, denied.error_for(connection.client.as.user, connection.node.level));
+  return deny(c, denied.error_for(connection.client.as.user, connection.node.coming_level()));
 }
 
 /// Administration has rules beyond the user's permissions.

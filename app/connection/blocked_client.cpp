@@ -33,7 +33,7 @@ public:
       return {.entry = std::move(next.entry)};
     if (denied_ && next.reply->starts_with("-UNBLOCKED")) {
       log_denial(connection.node, connection.client, *denied_, connection.client.as.user);
-      next.reply = error_reply(denied_->error_for(connection.client.as.user, connection.node.level));
+      next.reply = error_reply(denied_->error_for(connection.client.as.user, connection.node.coming_level()));
     }
     connection.client.last_active = connection.node.now;
     if (const auto& caching = connection.client.caching) {
@@ -59,7 +59,7 @@ private:
   /// Redis 7.2 checks the rights again when elements arrive. The store knows no client's user, so the wait ends now.
   [[nodiscard]] std::optional<waiting_command::event> check_rights(const connection_state& connection) {
     const auto call = commands::call_of(command_.call());
-    if (!denied_ && call && connection.client.as.may && has_feature(connection.node.level, feature::redis_7_2))
+    if (!denied_ && call && connection.client.as.may && has_feature(connection.node.coming_level(), feature::redis_7_2))
       denied_ = connection.client.as.may->check(*connection.node.table.find(call->arguments), call->arguments);
     if (denied_)
       return waiting_command::unblocked{true};

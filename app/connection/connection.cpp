@@ -266,8 +266,7 @@ void connection::receive_refusal(const operation_outcome& ended) {
   auto text = refusal_text(why, is_write, state_.node, ended.store);
   if (is_write && why == refusal::uncertain && state_.requests.replies().at(sequence).is_once)
     text = once_uncertain;
-  else if (is_write && why == refusal::uncertain
-           && !has_feature(std::max(state_.node.level, state_.node.promised), feature::node_sessions))
+  else if (is_write && why == refusal::uncertain && !has_feature(state_.node.coming_level(), feature::node_sessions))
     text += "; nodes retry by themselves from feature level 2 on: see troupe upgrade finish";
   const auto reply = error_reply(text);
   if (is_for_pending(sequence))
@@ -436,7 +435,8 @@ void connection::deliver(std::string_view head, const shared_bytes& body) {
       state_.requests.send_invalidation(std::move(each));
   auto& replies = state_.requests.replies();
   // In Redis 7.2 a client's own message follows its reply. Any open write but a blocked one may have published it.
-  const bool may_be_own = has_feature(state_.node.level, feature::redis_7_2) && state_.requests.has_operations();
+  const bool may_be_own =
+      has_feature(state_.node.coming_level(), feature::redis_7_2) && state_.requests.has_operations();
   replies.send_message(state_.client.resp3 ? ">" : "*", head, body,
                        may_be_own ? replies.size() - (state_.client.usage.is_blocked ? 1 : 0) : 0);
   state_.client.usage.unsent_bytes = replies.unsent_bytes();

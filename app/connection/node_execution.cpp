@@ -146,7 +146,7 @@ std::string run_node_handler(connection_state& connection, const commands::comma
                  commands::reply_writer{reply, connection.client.resp3, std::min(most_bytes, own_limit)},
                  status,
                  is_queued};
-  call.reply.set_level(connection.node.level);
+  call.reply.set_level(connection.node.coming_level());
   try {
     (row.run_queued != nullptr ? row.run_queued : std::get<commands::node_handler>(row.run))(call);
   } catch (const commands::reply_too_large&) {

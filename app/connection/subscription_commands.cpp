@@ -127,7 +127,7 @@ void submit_changes(connection_state& connection, std::uint64_t sequence, std::s
 }
 
 bool hold_after_own_message(connection_state& connection, std::uint64_t sequence, std::string_view answer) {
-  if (has_feature(connection.node.level, feature::redis_7_2))
+  if (has_feature(connection.node.coming_level(), feature::redis_7_2))
     return false;
   const auto number = connection.requests.replies().at(sequence).mark.command;
   const auto is_row = [&](std::string_view name) { return connection.node.table.find(name)->number == number; };

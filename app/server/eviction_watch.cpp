@@ -242,7 +242,7 @@ bool eviction_watch::awaits_first_limits() {
   if (node_.shards->view)
     owners = node_.shards->view->map->owners;
   const bool is_founding = !node_.waits_for.empty() || std::ranges::count(owners, no_group) > 0;
-  if (!is_founding && !has_feature(std::max(node_.level, node_.promised), feature::memory_budget)) {
+  if (!is_founding && !has_feature(node_.coming_level(), feature::memory_budget)) {
     first_limits_due_.reset();
     return false;
   }

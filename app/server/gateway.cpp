@@ -5,6 +5,7 @@
 #include "app/health/health_report.hpp"
 #include "app/health/placement_status.hpp"
 #include "app/server/store_visitor.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 
@@ -81,7 +82,7 @@ announcement gateway::own_announcement() const {
   };
   announcement own{outer(options_.listen, options_.announced), options_.run_id,
                    outer(options_.cluster_listen, options_.cluster_announced)};
-  if (const auto& node = server_.node(); node.level >= 3) {
+  if (const auto& node = server_.node(); has_feature(node.level, feature::sentinel_announcements)) {
     own.sentinel_address = outer(options_.sentinel_listen);
     for (const auto& [id, other] : node.sentinel.cluster_nodes(node.members))
       if (!other.is_up)
@@ -178,7 +179,7 @@ void gateway::execute(action::apply_settings) {
 void gateway::store_limit() {
   const auto& node = server_.node();
   const auto limit = node.settings.now().max_memory;
-  if (!options_.store_limit || std::max(node.level, node.promised) < 4
+  if (!options_.store_limit || !has_feature(node.coming_level(), feature::stored_memory_limit)
       || limit == options_.stored_limit.value_or(node.settings.flags().max_memory))
     return;
   if (options_.store_limit(limit))

@@ -162,7 +162,7 @@ void memory_watch::log_settings(const memory_report& own, bool is_limit_new) {
     warn("event=memory_limit_too_high max_bytes=" + std::to_string(own.max_memory)
              + " allowed_bytes=" + std::to_string(own.allowed),
          "the process needs twice its maxmemory; give it more memory, or lower maxmemory");
-  if (limit_ != 0 && is_full_ && !has_feature(std::max(node_.level, node_.promised), feature::eviction)
+  if (limit_ != 0 && is_full_ && !has_feature(node_.coming_level(), feature::eviction)
       && node_.settings.now().policy != kv::eviction_policy::noeviction && !std::exchange(has_warned_of_level_, true))
     warn("event=eviction_needs_level",
          "eviction needs feature level 3; upgrade every member, and run troupe upgrade finish");

@@ -103,7 +103,7 @@ void report_watch::receive(const commands::report_record& record) {
     for (kv::command_reader parts{record.content}; const auto channel = parts.next();) {
       const auto payload = parts.next().value_or("");
       const auto key = channel->starts_with("__keyspace@") ? channel->substr(channel->find(':') + 1) : payload;
-      const bool is_own = !has_feature(node_.level, feature::events_at_master)
+      const bool is_own = !has_feature(node_.coming_level(), feature::events_at_master)
           || node_.slots.master_of(shard_of(slot_of(key))).value() == node_.home.node;
       (is_own ? next_.events : next_.events_of_others).publish(channel_kind::plain, *channel, payload);
     }

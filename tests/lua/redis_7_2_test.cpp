@@ -139,9 +139,19 @@ TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: more arguments are out of range") 
   CHECK(ask("BLPOP l 9223372036854775") == either("*2 l a", "-ERR timeout is out of range"));
 }
 
+TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a node replies the same while its level lags after a restart") {
+  ask("ZADD z 0.1 m");
+  const auto score = either("0.10000000000000001", "0.1");
+  core.node().promised = std::exchange(core.node().level, 1);
+  CHECK(ask("HELLO").find("version 7.2.4") != std::string::npos);
+  CHECK(ask("ZSCORE z m") == score);
+}
+
 TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: ACL has other words, and a failed HELLO does not log in") {
-  CHECK(ask("ACL LIST") == "*1 user default on nopass " + either("", "sanitize-payload ") + "~* &* +@all");
   ask("ACL SETUSER u on nopass +@all -set");
+  CHECK(ask("ACL LIST")
+        == "*2 user default on nopass ~* &* +@all user u on nopass " + either("", "sanitize-payload ")
+            + "resetchannels +@all -set");
   CHECK(ask("ACL DRYRUN u get k") == either("This user", "User u") + " has no permissions to access the 'k' key");
   ask("HELLO 2 AUTH u x NONSENSE");
   CHECK(ask("ACL WHOAMI") == either("u", "default"));

@@ -312,6 +312,8 @@ OBJECT ENCODING w
 )";
 
 constexpr std::string_view asked_of_users = R"lines(
+ACL GETUSER default
+ACL SETUSER default sanitize-payload
 ACL LIST
 ACL WHOAMI
 ACL CAT
