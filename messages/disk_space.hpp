@@ -1,5 +1,5 @@
 /// \file
-/// A disk may have room for its log, but none for a snapshot or a new replica. It is reported as full then, too.
+/// A disk may have space for its log, but none for a snapshot or a new replica. It is reported as full then, too.
 #pragma once
 
 #include "troupe/types.hpp"
@@ -10,9 +10,9 @@
 
 namespace troupe {
 
-/// Returns the pause before the next try of work that found no room. `last` is 0 after the first try.
+/// Returns the pause before the next try of work that found no space. `last` is 0 after the first try.
 /// Each try may fill the disk for a moment, so tries become rare.
-[[nodiscard]] inline duration next_pause_for_room(duration last) {
+[[nodiscard]] inline duration next_pause_for_space(duration last) {
   return std::clamp<duration>(2 * last, std::chrono::milliseconds{500}, std::chrono::seconds{8});
 }
 
@@ -22,7 +22,7 @@ inline void add_full_disk(std::vector<peer_id>& full_disks, peer_id id) {
     full_disks.insert(at, id);
 }
 
-/// Returns whether the own disk of a `peer_state` lacks room for anything.
+/// Returns whether the own disk of a `peer_state` lacks space for anything.
 [[nodiscard]] bool lacks_disk_space(const auto& peer) {
   return peer.is_disk_full || std::ranges::binary_search(peer.full_disks, peer.id);
 }

@@ -24,12 +24,12 @@ std::optional<evaluation_report> read_about_evaluation(const envelope& about, bo
   constexpr std::uint64_t most_microseconds = std::uint64_t{1} << 40;
   number_reader in{content};
   evaluation_report report{about.group, is_kill ? about.to : about.from};
-  const bool says_kill = in.next<bool>();
+  const bool has_kill_flag = in.next<bool>();
   std::uint64_t age = 0;
   in.take(report.term, report.number, age, report.is_killed, report.phase);
   if (!in.rest().empty())
     report.label = in.bytes();
-  if (!in.complete() || says_kill != is_kill || age > most_microseconds || report.phase > evaluation_phase::ended)
+  if (!in.complete() || has_kill_flag != is_kill || age > most_microseconds || report.phase > evaluation_phase::ended)
     return std::nullopt;
   report.age = std::chrono::microseconds{static_cast<std::int64_t>(age)};
   return report;

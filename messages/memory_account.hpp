@@ -25,8 +25,8 @@ struct memory_limits {
   std::int64_t limit = 0;               ///< The lowest limit or backstop of a voter. 0: none has one.
   // Eviction. All are 0 without it.
   std::uint64_t policy = 0;   ///< As the state machine numbers its policies.
-  std::int64_t reserve = 0;   ///< The leader evicts while the room is below this.
-  std::int64_t overdraft = 0; ///< By so much a shard may pass the room on others' account. 0: no key can be evicted.
+  std::int64_t reserve = 0;   ///< The leader evicts while the budget is below this.
+  std::int64_t overdraft = 0; ///< By so much a shard may pass the budget on others' account. 0: no key can be evicted.
   /// Client sessions have used their share when `memory_account::session_growth` reaches this.
   std::int64_t most_session_growth = unbounded;
 
@@ -49,20 +49,20 @@ struct memory_account {
   std::int64_t session_growth = 0; ///< Like `growth`, for the bytes of client sessions.
 
   /// Returns the bytes that commands may still add. Beyond that, keys have to go.
-  [[nodiscard]] std::int64_t room() const { return limits.most_growth - growth; }
+  [[nodiscard]] std::int64_t budget() const { return limits.most_growth - growth; }
   /// Returns what is left of the sessions' share; negative beyond it.
   [[nodiscard]] std::int64_t session_budget() const { return limits.most_session_growth - session_growth; }
   /// Returns whether sessions take twice their share, so that none may begin.
   [[nodiscard]] bool are_sessions_full() const { return session_budget() <= -limits.session_share(); }
-  /// Returns whether the group has no room, and cannot evict either.
-  [[nodiscard]] bool is_full() const { return room() <= 0 && limits.overdraft <= 0; }
+  /// Returns whether the group has no budget, and cannot evict either.
+  [[nodiscard]] bool is_full() const { return budget() <= 0 && limits.overdraft <= 0; }
   /// Returns the most bytes that the next entry may add.
   [[nodiscard]] std::uint64_t entry_room() const {
-    return static_cast<std::uint64_t>(std::max<std::int64_t>(std::min(room() + limits.margin, limits.capacity), 0));
+    return static_cast<std::uint64_t>(std::max<std::int64_t>(std::min(budget() + limits.margin, limits.capacity), 0));
   }
   /// Returns 0 unless the account is set.
   [[nodiscard]] std::uint64_t state_hash() const {
-    return 0x9e3779b97f4a7c15 * static_cast<std::uint64_t>(is_set ? room() + 2 * session_budget() : 0);
+    return 0x9e3779b97f4a7c15 * static_cast<std::uint64_t>(is_set ? budget() + 2 * session_budget() : 0);
   }
 };
 

@@ -12,7 +12,7 @@ namespace {
 
 constexpr std::size_t session_entry_bytes = entry_overhead_bytes + 16 + 8 + 8 + 8 + 4 + 8;
 constexpr std::uint32_t resent_bit = std::uint32_t{1} << 31;
-constexpr std::uint32_t has_marks_bit = std::uint32_t{1} << 31;
+constexpr std::uint32_t has_intents_bit = std::uint32_t{1} << 31;
 
 void put_session_disk(std::string& out, const uuid& disk) {
   out.append(disk.bytes.begin(), disk.bytes.end());
@@ -141,7 +141,7 @@ void session_table::pass(const stretch& judged, std::size_t count) {
 std::string session_table::encode() const {
   std::string bytes;
   wire_writer out{bytes};
-  out.put(static_cast<std::uint32_t>(rows_.size()) | (marks_.empty() ? 0 : has_marks_bit));
+  out.put(static_cast<std::uint32_t>(rows_.size()) | (marks_.empty() ? 0 : has_intents_bit));
   if (!marks_.empty())
     out.put(static_cast<std::uint32_t>(marks_.size()));
   for (const auto& [sender, each] : marks_)
@@ -161,11 +161,11 @@ std::optional<session_table> session_table::decode(std::string_view bytes) {
   wire_reader in{bytes};
   session_table table;
   const auto count = in.take<std::uint32_t>();
-  for (auto left = (count & has_marks_bit) != 0 ? in.take<std::uint32_t>() : 0; left > 0 && in.sound(); --left) {
+  for (auto left = (count & has_intents_bit) != 0 ? in.take<std::uint32_t>() : 0; left > 0 && in.sound(); --left) {
     const auto sender = in.take<std::uint64_t>();
     table.marks_[sender] = {in.take<std::uint64_t>(), in.take<std::uint64_t>(), term_number{in.take<std::uint64_t>()}};
   }
-  for (auto left = count & ~has_marks_bit; left > 0 && in.sound(); --left) {
+  for (auto left = count & ~has_intents_bit; left > 0 && in.sound(); --left) {
     const auto disk = take_session_disk(in);
     table.rows_[disk] = {in.take<std::uint64_t>(), in.take<std::uint64_t>(), in.take<std::uint64_t>()};
   }

@@ -112,15 +112,15 @@ private:
     friend bool operator==(const open_header&, const open_header&) = default;
   };
 
-  struct last_mark {
+  struct last_intent {
     std::uint64_t start = 0;
     std::uint64_t number = 0;
     term_number term;
-    friend bool operator==(const last_mark&, const last_mark&) = default;
+    friend bool operator==(const last_intent&, const last_intent&) = default;
   };
 
-  std::map<std::uint64_t, last_mark> marks_; ///< By sender.
-  std::map<uuid, row> rows_;                 ///< One for each disk that was ever a member.
+  std::map<std::uint64_t, last_intent> marks_; ///< By sender.
+  std::map<uuid, row> rows_;                   ///< One for each disk that was ever a member.
   open_header open_;
 };
 

@@ -16,7 +16,7 @@
 
 namespace troupe {
 
-/// Its calls throw `io_error`. After one for lack of room, `rewind` comes next.
+/// Its calls throw `io_error`. After one for lack of space, `rewind` comes next.
 class block_appender {
 public:
   /// One write has at most this size, which bounds the buffer.

@@ -11,13 +11,13 @@ namespace troupe {
 namespace {
 
 constexpr std::uint64_t replica_list_format = 1;
-constexpr std::size_t list_room_bytes = 16384;
+constexpr std::size_t list_reserve_bytes = 16384;
 
 std::string replica_list_path(const std::string& data_directory) {
   return data_directory + "/groups/list";
 }
 
-std::string list_room_path(const std::string& data_directory) {
+std::string list_reserve_path(const std::string& data_directory) {
   return data_directory + "/groups.room";
 }
 
@@ -88,7 +88,7 @@ std::shared_ptr<storage> replica_directory::create(group_id group, const std::ve
   auto next = list_;
   next.highest = std::max(next.highest, group);
   next.replicas[group] = members;
-  // Half a replica would take what room there is. One that the list on disk names is whole, and must stay.
+  // Half a replica would take what space there is. One that the list on disk names is whole, and must stay.
   const auto remove_unfinished = [&] {
     if (files_.exists(path) && !read_list(files_, data_directory_).replicas.contains(group))
       remove_files(path);
@@ -109,8 +109,8 @@ void replica_directory::remove(group_id group) {
   auto next = list_;
   next.replicas.erase(group);
   const auto path = path_of(data_directory_, group);
-  // The new list needs room. A listed replica does without its spare and reserve.
-  discard_file(files_, list_room_path(data_directory_));
+  // The new list needs space. A listed replica does without its spare and reserve.
+  discard_file(files_, list_reserve_path(data_directory_));
   discard_file(files_, spare_path(path));
   discard_file(files_, reserve_path(path));
   unless_full([&] { files_.sync_directory(path); });
@@ -122,8 +122,8 @@ void replica_directory::remove(group_id group) {
 void replica_directory::finish_removals() {
   for (; !unlisted_.empty(); unlisted_.pop_back())
     remove_files(path_of(data_directory_, unlisted_.back()));
-  if (const auto room = list_room_path(data_directory_); !files_.exists(room))
-    unless_full([&] { replace_durably(files_, room, std::string(list_room_bytes, '\0')); });
+  if (const auto room = list_reserve_path(data_directory_); !files_.exists(room))
+    unless_full([&] { replace_durably(files_, room, std::string(list_reserve_bytes, '\0')); });
 }
 
 void replica_directory::save(replica_list next) {

@@ -3,7 +3,7 @@
 ///
 ///     DIR/groups/list    which replicas there are; replaced as a whole
 ///     DIR/groups/ID/     one replica, laid out as DIR/log/
-///     DIR/groups.room    zeros, removed to make room for a shorter list
+///     DIR/groups.space    zeros, removed to make space for a shorter list
 ///
 /// `list` holds varints (messages/numbers.hpp), and then the CRC-32C of them all as a u32:
 ///
@@ -37,11 +37,11 @@ public:
 
   /// Opens a listed replica. A missing log is damage.
   [[nodiscard]] std::shared_ptr<storage> open(group_id group);
-  /// Makes an empty log durable, and then lists it. `group` becomes the highest id. Without room, call it again.
+  /// Makes an empty log durable, and then lists it. `group` becomes the highest id. Without space, call it again.
   [[nodiscard]] std::shared_ptr<storage> create(group_id group, const std::vector<group_member>& members);
   /// Unlists a replica, and then removes its files. Its storage must be closed.
   void remove(group_id group);
-  /// Removes the files that `remove` has left for lack of room. Then sets room aside for the next `remove`.
+  /// Removes the files that `remove` has left for lack of space. Then sets space aside for the next `remove`.
   void finish_removals();
 
   /// Reads the list, and changes nothing.

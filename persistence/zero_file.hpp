@@ -11,18 +11,19 @@
 namespace troupe {
 
 /// Writes zeros over the bytes [`from`, `behind`). Syncs after each MiB, and at the end of the file, which has
-/// `size_bytes`. `from` is a multiple of `file::write_back_bytes`. False if there is no room.
+/// `size_bytes`. `from` is a multiple of `file::write_back_bytes`. False if there is no space.
 /// `target` makes direct writes from then on.
 [[nodiscard]] bool write_zeros(file& target, std::uint64_t from, std::uint64_t behind, std::uint64_t size_bytes);
 
-/// Creates the file `draft` with room for `size_bytes`. Null, and nothing is left, if there is no room.
+/// Creates the file `draft` with space for `size_bytes`. Null, and nothing is left, if there is no space.
 [[nodiscard]] std::unique_ptr<file> create_draft(file_system& files, const std::string& draft,
                                                  std::uint64_t size_bytes);
 
 /// Closes `target`, which may be null, and removes `draft` if it exists.
 void discard_draft(file_system& files, const std::string& draft, std::unique_ptr<file> target);
 
-/// A draft that is being zeroed. One thread at a time may use it. Its calls throw `io_error`, but not for lack of room.
+/// A draft that is being zeroed. One thread at a time may use it. Its calls throw `io_error`, but not for lack of
+/// space.
 class zero_file {
 public:
   enum class state {
@@ -31,7 +32,7 @@ public:
     no_room, ///< The draft is removed.
   };
 
-  /// Sets room aside for a new file, as `path`.tmp. Null, and nothing is left, if there is no room.
+  /// Sets space aside for a new file, as `path`.tmp. Null, and nothing is left, if there is no space.
   [[nodiscard]] static std::unique_ptr<zero_file> create(file_system& files, const std::string& path,
                                                          std::uint64_t size_bytes);
 
@@ -44,7 +45,7 @@ public:
 
   [[nodiscard]] std::uint64_t left_bytes() const { return size_bytes_ - zeroed_bytes_; }
 
-  /// Zeroes the rest. False if there is no room.
+  /// Zeroes the rest. False if there is no space.
   [[nodiscard]] bool finish() { return advance(size_bytes_) == state::whole; }
 
 private:

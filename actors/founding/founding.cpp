@@ -125,7 +125,7 @@ void founding::look(founding_output& out) {
       view[id] = answers_.at(id).words.disk;
     }
   }
-  const bool hears_all = silent.empty() && troubles.empty();
+  const bool reaches_all = silent.empty() && troubles.empty();
   if (standing_.step == founding_step::fresh && standing_.disks != view) {
     standing_.disks = view;
     out.tell = true;
@@ -133,13 +133,13 @@ void founding::look(founding_output& out) {
   add(troubles, "; ", lost_disk());
   waits_for_ = troubles;
   add(waits_for_, "; ", silent.empty() ? "" : "no answer yet from " + silent);
-  standing_.step == founding_step::fresh ? look_fresh(hears_all, out) : look_agreed(out);
+  standing_.step == founding_step::fresh ? look_fresh(reaches_all, out) : look_agreed(out);
   if (waits_for_.empty())
     waits_for_ = "the members are agreeing with each other";
 }
 
-void founding::look_fresh(bool hears_all, founding_output& out) {
-  if (!hears_all)
+void founding::look_fresh(bool reaches_all, founding_output& out) {
+  if (!reaches_all)
     return;
   const auto is_founded = [](const auto& each) { return each.second.words.cluster_id != 0; };
   if (const auto at = std::find_if(answers_.begin(), answers_.end(), is_founded); at != answers_.end()) {

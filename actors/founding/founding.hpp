@@ -88,7 +88,7 @@ private:
   void hear(const founding_answer& answer, instant now, founding_output& out);
   void hear(const founding_call& call, instant now, founding_output& out);
   void look(founding_output& out);
-  void look_fresh(bool hears_all, founding_output& out);
+  void look_fresh(bool reaches_all, founding_output& out);
   void look_agreed(founding_output& out);
   void note(founding_step step, const member_disks& disks, founding_output& out);
   [[nodiscard]] bool is_founded_on_mine(const hello& words) const;

@@ -115,26 +115,26 @@ protected:
   virtual void hear(stream& from, std::string_view bytes) = 0;
   virtual void hear_taken(stream& by, std::size_t bytes) = 0;
   /// Unless an actor says otherwise the connection is over then.
-  virtual void hear_last_byte(stream& from) {
+  virtual void on_stream_last_byte(stream& from) {
     from.close();
     lose(from);
   }
   virtual void lose(stream& lost) = 0;
 
 private:
-  void hear_connection(stream& from) final {
+  void on_stream_connection(stream& from) final {
     act([&] { let_in(from); });
   }
   void hear_bytes(stream& from, std::string_view bytes) final {
     act([&] { hear(from, bytes); });
   }
-  void hear_sent(stream& to, std::size_t bytes) final {
+  void on_stream_sent(stream& to, std::size_t bytes) final {
     act([&] { hear_taken(to, bytes); });
   }
-  void hear_end_of_input(stream& from) final {
-    act([&] { hear_last_byte(from); });
+  void on_stream_end_of_input(stream& from) final {
+    act([&] { on_stream_last_byte(from); });
   }
-  void hear_end(stream& of) final {
+  void on_stream_end(stream& of) final {
     act([&] { lose(of); });
   }
 

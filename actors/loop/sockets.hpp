@@ -93,7 +93,7 @@ private:
   void accept_from(const stream& listener);
   void hear(stream& from, std::uint32_t events);
   void receive_all();
-  void hear_received(stream& from, const socket_call& call);
+  void on_stream_received(stream& from, const socket_call& call);
   void note_sent(stream& to, std::ptrdiff_t result);
   void watch(stream& which);
   void count_stranger(stream& which);

@@ -19,15 +19,15 @@ class stream;
 class stream_owner {
 public:
   /// Somebody has connected to a listening socket.
-  virtual void hear_connection(stream& from) = 0;
+  virtual void on_stream_connection(stream& from) = 0;
   /// `bytes` are valid until this returns.
   virtual void hear_bytes(stream& from, std::string_view bytes) = 0;
   /// The kernel has taken `bytes` of the output. With TLS they may be 0: it has taken part of a record.
-  virtual void hear_sent(stream& to, std::size_t bytes) = 0;
+  virtual void on_stream_sent(stream& to, std::size_t bytes) = 0;
   /// The other end says no more, and may still listen.
-  virtual void hear_end_of_input(stream& from) = 0;
+  virtual void on_stream_end_of_input(stream& from) = 0;
   /// The connection has failed, or could not be made. The stream is closed already.
-  virtual void hear_end(stream& of) = 0;
+  virtual void on_stream_end(stream& of) = 0;
 
 protected:
   ~stream_owner() = default;

@@ -47,7 +47,7 @@ void snapshot_receiver::handle(const reception_failed& report) {
     return;
   peer_.warn("event=snapshot_not_received index=", report.what.at.index, " why=\"", report.why, "\"");
   if (report.lacks_room) {
-    const auto pause = next_pause_for_room(lacks_room() ? shortage_.pause : duration{});
+    const auto pause = next_pause_for_space(lacks_room() ? shortage_.pause : duration{});
     shortage_ = {report.what.at.index, pause, peer_.now + pause};
   }
   give_up();

@@ -12,7 +12,7 @@
 
 namespace troupe {
 
-/// The waits of one sender: a pause after a refusal, and a patience for the next answer.
+/// The waits of one sender: a pause after a refusal, and a timeout for the next answer.
 class retry_rule {
 public:
   /// Counts the copies of a command that may have run. A refusal describes only one of them.
@@ -37,7 +37,7 @@ public:
     std::uint32_t open_ = 0;
   };
 
-  /// The patience begins at `first`. It doubles with each silence, up to `longest`.
+  /// The timeout begins at `first`. It doubles with each silence, up to `longest`.
   retry_rule(duration first, duration longest) : first_{first}, longest_{std::max(first, longest)} {}
 
   void pause(instant now) { sends_at_ = now + pause_after_refusal; }
@@ -50,7 +50,7 @@ public:
 
   /// The oldest open operation was sent.
   void begin_wait(instant now) { silent_since_ = now; }
-  /// An answer or a new leader has come, so the wait begins with the first patience.
+  /// An answer or a new leader has come, so the wait begins with the first timeout.
   void note_progress(instant now) {
     begin_wait(now);
     timeout_ = first_;

@@ -126,7 +126,7 @@ void coordinator::handle(event::leave) {
 }
 
 void coordinator::step_moves(const auto& event) {
-  auto orders = moves_.step(event, {*map_, picture_, room_.room}, now_);
+  auto orders = moves_.step(event, {*map_, picture_, budget_.budget}, now_);
   for (auto& [tag, request] : orders.requests)
     submit_step(tag, std::move(request));
   out_.log.insert(out_.log.end(), orders.log.begin(), orders.log.end());
@@ -511,7 +511,7 @@ peer_state coordinator::node_state(peer_state root) const {
 void coordinator::report() {
   is_report_due_ = false;
   was_behind_ = is_behind();
-  node_report own{room_.is_full, false, was_behind_, {}, {}};
+  node_report own{budget_.is_full, false, was_behind_, {}, {}};
   for (const auto& [group, each] : replicas_) {
     own.is_disk_full = own.is_disk_full || lacks_disk_space(each.state);
     own.replicas[group] = each.health;
@@ -522,9 +522,9 @@ void coordinator::report() {
     if (leads(group))
       own.leads[group] = {each.leading_term, each.served, each.state.time_ahead > 0, each.lagging};
   }
-  own.room = room_.room;
-  own.evictable = room_.evictable;
-  own.reserved = room_.reserved;
+  own.budget = budget_.budget;
+  own.evictable = budget_.evictable;
+  own.reserved = budget_.reserved;
   own.senders = relays_.senders();
   leaders_.report(own);
   moves_.report(own, now_);
@@ -634,9 +634,9 @@ void coordinator::handle(const link_sighting& seen) {
   }
 }
 
-void coordinator::handle(room_changed change) {
-  is_report_due_ = is_report_due_ || room_.is_full != change.is_full || room_.reserved != change.reserved;
-  room_ = std::move(change);
+void coordinator::handle(budget_changed change) {
+  is_report_due_ = is_report_due_ || budget_.is_full != change.is_full || budget_.reserved != change.reserved;
+  budget_ = std::move(change);
 }
 
 // -- repairs ---------------------------------------------------------------------------------------------------------

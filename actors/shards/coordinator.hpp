@@ -26,7 +26,7 @@ struct coordinator_options {
   move_limits moves;
 };
 
-/// The events of a coordinator, beside `shard_batch`, `shard_notice`, `room_changed`, `link_sighting`, `level_state`,
+/// The events of a coordinator, beside `shard_batch`, `shard_notice`, `budget_changed`, `link_sighting`, `level_state`,
 /// `membership`, `transfer_order`, and the `evaluation_report` of a data group.
 namespace event {
 
@@ -197,7 +197,7 @@ private:
   void handle(const transfer_order& order);
   void handle(event::link_busy link);
   void handle(const link_sighting& seen);
-  void handle(room_changed change);
+  void handle(budget_changed change);
   void handle(const level_state& levels);
   void handle(const event::replica_answered& reply) { answer_mover(reply.tag, reply.answer); }
   void handle(event::flush);
@@ -258,7 +258,7 @@ private:
   leader_choice leaders_{options_.self, options_.peer.times};
   move_driver moves_{options_.moves, last_request_};
   bool leads_root_ = false;
-  room_changed room_;
+  budget_changed budget_;
   bool was_behind_ = true; ///< By the last report.
   bool is_report_due_ = false;
   std::map<peer_id, std::string> joined_notices_; ///< They go at the next flush.

@@ -218,7 +218,7 @@ private:
       logs().warn("event=replica_not_created times={} why={}", times, in_log_quotes(failure.what()));
     if (pause_ == duration{})
       send(parts_.shard_actor, disk_room{true});
-    pause_ = next_pause_for_room(pause_);
+    pause_ = next_pause_for_space(pause_);
     waits_for_disk_space_ = true;
     delayed_send(this, pause_, room_due{});
   }
@@ -228,7 +228,7 @@ private:
   std::map<group_id, replica_made> replicas_;
   std::map<shard_id, loan> loans_;
   log_throttle logged_;
-  duration pause_{}; ///< After the last try. 0 unless that found no room.
+  duration pause_{}; ///< After the last try. 0 unless that found no space.
   bool waits_for_disk_space_ = false;
   bool is_stopping_ = false;
 };

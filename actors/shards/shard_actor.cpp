@@ -70,7 +70,7 @@ public:
         from_link<snapshot_reply>(),
         from_link<timeout_now>(),
         to_core<event::holdings_applied>(),
-        to_core<room_changed>(),
+        to_core<budget_changed>(),
         to_core<transfer_order>(),
         [this](const event::map_applied& m) {
           switched_.clear(); // A repair may bring an older copy back.

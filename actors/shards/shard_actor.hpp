@@ -55,7 +55,7 @@ struct hand_over_groups {};
 /// `change_request` that would put shards at risk. A subscriber receives the updates of group 0.
 using shard_handle =
     node_actor::extend<caf::reacts_to<shard_batch>, caf::reacts_to<serve_client>, caf::reacts_to<shard_call>,
-                       caf::reacts_to<command_list>, caf::reacts_to<shard_notice>, caf::reacts_to<room_changed>,
+                       caf::reacts_to<command_list>, caf::reacts_to<shard_notice>, caf::reacts_to<budget_changed>,
                        caf::reacts_to<transfer_order>, caf::replies_to<ask_controller>::with<shard_result>,
                        caf::replies_to<hand_over_groups>::with<bool>>;
 
@@ -105,7 +105,7 @@ TROUPE_LOCAL_MESSAGE(sharding::shard_batch)
 TROUPE_LOCAL_MESSAGE(sharding::shard_outcomes)
 TROUPE_LOCAL_MESSAGE(sharding::shard_news)
 TROUPE_LOCAL_MESSAGE(sharding::shard_notice)
-TROUPE_LOCAL_MESSAGE(sharding::room_changed)
+TROUPE_LOCAL_MESSAGE(sharding::budget_changed)
 TROUPE_LOCAL_MESSAGE(sharding::transfer_order)
 TROUPE_LOCAL_MESSAGE(sharding::serve_client)
 TROUPE_LOCAL_MESSAGE(sharding::shard_call)

@@ -85,7 +85,7 @@ public:
   [[nodiscard]] double real(std::size_t i, std::string_view error = not_a_float) const;
   [[noreturn]] static void refuse(std::string_view text) { throw refused{std::string{text}}; }
 
-  /// Throws `refused` unless the entry has room for `bytes` more, in the place of `replaced` if that is not null.
+  /// Throws `refused` unless the entry has budget for `bytes` more, in the place of `replaced` if that is not null.
   /// A handler whose effect can be far larger than its arguments calls this, before it changes anything.
   void require_memory(std::uint64_t bytes, const kv::record* replaced = nullptr) const;
   /// Does the same from `feature::strict_memory_budget` on, for a command that Redis allows with full memory.

@@ -111,7 +111,7 @@ std::uint64_t live_bytes_named_by(const kv::databases& all, const planned_write&
 }
 
 // A copy is made of the keys that were named so far, and of all that was added so far.
-bool surely_fit(const kv::databases& all, std::span<const planned_write> writes, std::uint64_t room) {
+bool surely_fit(const kv::databases& all, std::span<const planned_write> writes, std::uint64_t budget) {
   const auto copies = [](const planned_write& each) {
     return copies_values(each.row->name) || each.row->name == "sort";
   };
@@ -130,9 +130,9 @@ bool surely_fit(const kv::databases& all, std::span<const planned_write> writes,
     if (has_copies)
       named += live_bytes_named_by(all, each);
     if (copies(each))
-      added += most_growth_of_copy * std::min(named + added, room / most_growth_of_copy + 1);
+      added += most_growth_of_copy * std::min(named + added, budget / most_growth_of_copy + 1);
     added += most_added_by(each);
-    if (added > room)
+    if (added > budget)
       return false;
   }
   return true;
@@ -226,14 +226,14 @@ bool fit_together(kv::databases& all, std::span<const planned_write> writes,
   if (context.most_live_bytes == kv::apply_context::no_bound)
     return true;
   // Any replica may hold a view now. One value's copy is allowed, as for a single command.
-  const auto room = budget_left_in(all);
+  const auto budget = budget_left_in(all);
   const auto changed = measure_changed_strings(all, writes);
   const auto spare = spare_copied_bytes + changed.largest_bytes;
-  if (changed.bytes > room + spare)
+  if (changed.bytes > budget + spare)
     return false;
-  if (surely_fit(all, writes, room))
+  if (surely_fit(all, writes, budget))
     return true;
-  // Deletions run whatever the room, and trying them would only cost memory.
+  // Deletions run whatever the budget, and trying them would only cost memory.
   if (std::ranges::none_of(writes, [&](const planned_write& each) {
         return each.row->takes_memory() || adds_field_deadlines(each.row->name)
             || budget_to_begin(*each.row, each.arguments, context.level) != 0
@@ -246,13 +246,13 @@ bool fit_together(kv::databases& all, std::span<const planned_write> writes,
   trial.context().is_shard = context.is_shard;
   trial.context().account = context.account;
   trial.context().most_live_bytes = context.most_live_bytes;
-  kv::fork_budget budget{room + spare};
+  kv::fork_budget copies{budget + spare};
   try {
     run(trial);
   } catch (const fork_abandoned&) {
     return false;
   }
-  return !trial.is_over_budget() && !budget.is_spent();
+  return !trial.is_over_budget() && !copies.is_spent();
 }
 
 } // namespace troupe::commands

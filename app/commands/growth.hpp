@@ -1,5 +1,5 @@
 /// \file
-/// Decides whether commands fit into the room of their entry, before they change anything.
+/// Decides whether commands fit into the budget of their entry, before they change anything.
 #pragma once
 
 #include "app/commands/row.hpp"
@@ -16,7 +16,7 @@ namespace troupe::commands {
 /// No empty value takes more, beside its key.
 inline constexpr std::uint64_t most_bytes_of_new_key = 256;
 
-/// A transaction's or script's copies may pass its room by so much.
+/// A transaction's or script's copies may pass its budget by so much.
 inline constexpr std::uint64_t spare_copied_bytes = std::uint64_t{4} << 20;
 
 /// Returns whether the present entry may add `bytes` to the live bytes. If not, it sets `apply_context::lacks_room`
@@ -28,7 +28,7 @@ inline constexpr std::uint64_t spare_copied_bytes = std::uint64_t{4} << 20;
 /// Returns the `bytes` that such an error names; 0 for any other reply.
 [[nodiscard]] std::uint64_t bytes_needed_by(std::string_view reply);
 
-/// Returns the bytes that a write must have room for before it begins; 0 if the margin covers it.
+/// Returns the bytes that a write must have budget for before it begins; 0 if the margin covers it.
 /// A handler whose effect can be far larger than its arguments calls `call::require_memory`, too.
 [[nodiscard]] std::uint64_t budget_to_begin(const command& row, command_words arguments, feature_level level);
 

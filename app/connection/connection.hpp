@@ -117,7 +117,7 @@ public:
   [[nodiscard]] std::size_t output_bytes() const { return state_.requests.replies().bytes(); }
   /// Returns whether the client is in the middle of an argument of over `piece_bytes`.
   [[nodiscard]] bool sends_large_value() const { return parser_.awaited_argument_bytes() > state_.limits.piece_bytes; }
-  [[nodiscard]] std::string_view input_room() const { return parser_.room(); }
+  [[nodiscard]] std::string_view input_space() const { return parser_.room(); }
 
 private:
   /// A stranger's commands wait beyond so many bytes of unread replies. So does its input, behind a waiting command.

@@ -57,9 +57,9 @@ public:
       return {};
     if (!std::exchange(is_asking_, false))
       return receive_reply(answer->reply, connection);
-    const bool is_free = answer->reply == commands::room_is_free;
+    const bool is_free = answer->reply == commands::budget_is_free;
     if (has_client_left(connection)
-        || (!is_free && (answer->reply != commands::room_is_awaited || is_eviction_off(connection.node))))
+        || (!is_free && (answer->reply != commands::budget_is_awaited || is_eviction_off(connection.node))))
       return give_up(connection);
     if (is_free && !are_writes_paused(connection.node))
       return {.entry = entry_};
@@ -121,7 +121,7 @@ private:
 
 } // namespace
 
-// Writers wait once the room is gone. So a write of half the margin still fits.
+// Writers wait once the budget is gone. So a write of half the margin still fits.
 bool may_await_budget(const connection_call& c) {
   const auto& node = c.connection.node;
   if (!c.row.takes_memory() || c.row.has(blocking | evaluated) || !evicts_any_key(node))

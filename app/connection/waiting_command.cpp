@@ -62,7 +62,7 @@ waiting_command::output waiting_command::handle(const not_answered& m, instant n
   if (!is_queued_ && !is_uncertain_)
     return {{}, {}, m.why}; // Nothing was done.
   const auto since = end_ && deadline_ ? *deadline_ : began_;
-  if (m.why == refusal::stopped || ((!is_queued_ || end_) && now > since + patience))
+  if (m.why == refusal::stopped || ((!is_queued_ || end_) && now > since + retry_timeout))
     return {{}, {}, refusal::uncertain};
   retry_at_ = now + retry_after;
   return advance(now);

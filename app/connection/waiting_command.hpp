@@ -22,7 +22,7 @@ public:
   /// The delay before an entry that got no answer is submitted again.
   static constexpr auto retry_after = std::chrono::milliseconds{100};
   /// The client receives UNCERTAIN if retries have failed for this long.
-  static constexpr auto patience = std::chrono::seconds{10};
+  static constexpr auto retry_timeout = std::chrono::seconds{10};
 
   struct answered {
     std::string_view answer;

@@ -56,7 +56,7 @@ diagnosis::diagnosis(const peer_state& peer, const health_records& records) : se
     return;
   }
   check_leader();
-  check_room();
+  check_disk_space();
   check_links(*find(self_));
   for (const auto& each : members_)
     check_links(each);
@@ -213,7 +213,7 @@ const health_report* diagnosis::leader_without_disk_space() const {
   return nullptr;
 }
 
-void diagnosis::check_room() {
+void diagnosis::check_disk_space() {
   if (const auto* leader = leader_without_disk_space())
     problems_.push_back({"no_room", nobody, "writes are refused: " + full_disks_text(leader->full_disks),
                          "free some space there; reads go on, and writes resume by themselves"});

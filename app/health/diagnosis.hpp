@@ -59,7 +59,7 @@ private:
   void list_members(const peer_state& peer, const health_records& records);
   void center_clocks();
   void check_leader();
-  void check_room();
+  void check_disk_space();
   void check_links(const member_health& observer);
   void check_contact(const member_health& one);
   void check_disk(const member_health& one);

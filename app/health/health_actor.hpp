@@ -34,7 +34,7 @@ using health_reporter = caf::typed_actor<caf::reacts_to<client_limit>, caf::reac
                                          caf::reacts_to<action::report_memory>>;
 using health_subscriber = caf::typed_actor<caf::reacts_to<health_updated>>;
 
-/// Starts the actor on the event loop. It ends when `subscriber` does. It measures the room in `directory`.
+/// Starts the actor on the event loop. It ends when `subscriber` does. It measures the space in `directory`.
 health_reporter spawn_health_actor(caf::actor_system& system, const node_actor& node, const acceptor_actor& links,
                                    const std::string& directory, const health_subscriber& subscriber);
 

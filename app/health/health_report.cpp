@@ -20,13 +20,13 @@ constexpr std::size_t longest_report_text = 300;
 constexpr std::int64_t largest_report_time = std::int64_t{1} << 60;
 
 /// Passes the members of a memory report that release 0.4 has, with two that only its leaders need.
-/// Those evict for a low `most_room`, unless a view seems to hold the memory.
+/// Those evict for a low `most_budget`, unless a view seems to hold the memory.
 template <class Report>
 void visit_memory(const auto& all, Report& of) {
   bool is_view_held = of.is_guard_first();
   std::int64_t used_without_views = of.used - (is_view_held ? 1 : 0);
   all(of.limit, of.is_backstop, of.used, used_without_views, of.live_bytes, of.needed, is_view_held, of.margin,
-      of.most_room, of.groups, of.replicas, of.wanted, of.wanting_group);
+      of.most_budget, of.groups, of.replicas, of.wanted, of.wanting_group);
   if constexpr (!std::is_const_v<Report>)
     if (!of.is_backstop && used_without_views < of.used - 1)
       of.used = used_without_views;

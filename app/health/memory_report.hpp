@@ -14,14 +14,14 @@ namespace troupe::resp {
 
 /// All sizes are in bytes, and were measured together.
 struct memory_report {
-  std::int64_t limit = 0;      ///< The limit in force, or else the backstop. 0: neither.
-  bool is_backstop = false;    ///< Nothing is evicted for it.
-  std::int64_t used = 0;       ///< What counts towards `limit`: its data, and the shards that it has reserved.
-  std::int64_t live_bytes = 0; ///< Its data.
-  std::int64_t needed = 0;     ///< The least limit that works, if `limit` is below that.
-  std::int64_t margin = 0;     ///< By how much its groups together may pass their room.
-  std::int64_t most_room = 0;  ///< The guard grants no more room at once. 0: there is no guard.
-  std::int64_t groups = 1;     ///< How many groups share its room.
+  std::int64_t limit = 0;       ///< The limit in force, or else the backstop. 0: neither.
+  bool is_backstop = false;     ///< Nothing is evicted for it.
+  std::int64_t used = 0;        ///< What counts towards `limit`: its data, and the shards that it has reserved.
+  std::int64_t live_bytes = 0;  ///< Its data.
+  std::int64_t needed = 0;      ///< The least limit that works, if `limit` is below that.
+  std::int64_t margin = 0;      ///< By how much its groups together may pass their budget.
+  std::int64_t most_budget = 0; ///< The guard grants no more budget at once. 0: there is no guard.
+  std::int64_t groups = 1;      ///< How many groups share its budget.
   std::vector<replica_size> replicas = {};
   std::int64_t wanted = 0;         ///< By the largest write that waits for eviction. 0: none does.
   std::uint64_t wanting_group = 0; ///< That write's.
@@ -43,11 +43,13 @@ struct memory_report {
   [[nodiscard]] bool is_limit_too_low() const { return limit > 0 && !is_backstop && needed >= limit; }
   /// Returns whether the guard's grant ends before the data reach the point of eviction, or their limit.
   [[nodiscard]] bool is_guard_first() const {
-    return most_room != 0 && used <= limit
-        && most_room < std::max<std::int64_t>(limit - used - limit / reserve_part, 1);
+    return most_budget != 0 && used <= limit
+        && most_budget < std::max<std::int64_t>(limit - used - limit / reserve_part, 1);
   }
   /// Returns the bytes that the node can still take; negative if it is over its limit. It must have a limit.
-  [[nodiscard]] std::int64_t room() const { return most_room != 0 ? std::min(limit - used, most_room) : limit - used; }
+  [[nodiscard]] std::int64_t budget() const {
+    return most_budget != 0 ? std::min(limit - used, most_budget) : limit - used;
+  }
 };
 
 namespace action {

@@ -20,7 +20,7 @@ std::string limit_in_words(std::int64_t bytes) {
 }
 
 bool is_nearly_full(const memory_report& node) {
-  return node.limit > 0 && node.room() < node.limit / reserve_part;
+  return node.limit > 0 && node.budget() < node.limit / reserve_part;
 }
 
 memory_cause cause_at(peer_id id, const memory_report& of) {
@@ -99,10 +99,10 @@ void add_cache_notes(std::vector<memory_note>& notes, const memory_reports& node
 } // namespace
 
 std::optional<memory_cause> find_memory_cause(const memory_reports& voters) {
-  const auto room_of = [](const auto& each) {
-    return each.second.limit > 0 ? each.second.room() : memory_limits::unbounded;
+  const auto budget_of = [](const auto& each) {
+    return each.second.limit > 0 ? each.second.budget() : memory_limits::unbounded;
   };
-  const auto fullest = std::ranges::min_element(voters, {}, room_of);
+  const auto fullest = std::ranges::min_element(voters, {}, budget_of);
   if (fullest == voters.end() || fullest->second.limit <= 0)
     return std::nullopt;
   const auto& report = fullest->second;

@@ -22,7 +22,7 @@ struct memory_cause {
   bool is_obvious = false; ///< Redis's own error says as much, at any node.
 };
 
-/// Returns the cause at the one of `voters` that has least room; nothing if none has a limit.
+/// Returns the cause at the one of `voters` that has least budget; nothing if none has a limit.
 [[nodiscard]] std::optional<memory_cause> find_memory_cause(const memory_reports& voters);
 
 /// A setting that works, but perhaps not as its operator expects.

@@ -22,7 +22,7 @@ void require_one_row(const std::vector<sequence>& rows) {
     refuse("a value has other parts than it should");
 }
 
-bool says_small(std::string_view about) {
+bool is_noted_small(std::string_view about) {
   if (about != "s" && about != "l")
     refuse("a value is neither small nor large");
   return about == "s";
@@ -157,7 +157,7 @@ hash_value hash_value::from_rows(std::string_view about, std::vector<sequence> r
     about.remove_suffix(1);
   }
   require_one_row(rows);
-  made.fields = field_map::from_row(std::move(rows.front()), says_small(about), small_fields);
+  made.fields = field_map::from_row(std::move(rows.front()), is_noted_small(about), small_fields);
   if (made.deadlines_)
     made.deadlines_->all.walk([&](const sorted_set_value::entry& each) {
       const bool is_time = each.score >= 1 && each.score <= static_cast<double>(latest_deadline);
@@ -251,7 +251,7 @@ set_value set_value::from_rows(std::string_view about, std::vector<sequence> row
   set_value made;
   made.is_integers_ = about == "i";
   if (!made.is_integers_) {
-    made.members_ = field_map::from_row(std::move(rows.front()), says_small(about));
+    made.members_ = field_map::from_row(std::move(rows.front()), is_noted_small(about));
     made.look_for_text();
     return made;
   }
@@ -440,7 +440,7 @@ std::vector<sequence> sorted_set_value::rows() const {
 
 sorted_set_value sorted_set_value::from_rows(std::string_view about, std::vector<sequence> rows, generation now) {
   require_one_row(rows);
-  const auto is_small = says_small(about);
+  const auto is_small = is_noted_small(about);
   sorted_set_value made;
   if (!is_small)
     made.scores_ = held{new score_map{now, field_map{}}};

@@ -51,9 +51,9 @@ std::int64_t memory_guard::headroom() const {
 }
 
 // A power of two seldom changes, so it costs few entries.
-std::int64_t memory_guard::margin_beside(std::int64_t room, std::int64_t wanted, bool is_sharded) const {
+std::int64_t memory_guard::margin_beside(std::int64_t budget, std::int64_t wanted, bool is_sharded) const {
   constexpr std::int64_t least_bytes = std::int64_t{1} << 20;
-  const auto spare = measured_.before(shortage::critical) / 2 - std::max<std::int64_t>(room, 0);
+  const auto spare = measured_.before(shortage::critical) / 2 - std::max<std::int64_t>(budget, 0);
   const auto fitting = std::max(is_sharded ? spare / 3 * 2 : spare, least_bytes);
   return std::min(wanted, static_cast<std::int64_t>(std::bit_floor(static_cast<std::uint64_t>(fitting))));
 }

@@ -35,8 +35,8 @@ public:
   [[nodiscard]] bool has_reached(shortage stage) const { return measured_.before(stage) <= 0; }
   /// Returns the bytes that writes may still take; `memory_limits::unbounded` without a guard.
   [[nodiscard]] std::int64_t headroom() const;
-  /// Returns as much of the margin `wanted` as fits beside a grant of `room`. Data groups take it 1.5 times.
-  [[nodiscard]] std::int64_t margin_beside(std::int64_t room, std::int64_t wanted, bool is_sharded) const;
+  /// Returns as much of the margin `wanted` as fits beside a grant of `budget`. Data groups take it 1.5 times.
+  [[nodiscard]] std::int64_t margin_beside(std::int64_t budget, std::int64_t wanted, bool is_sharded) const;
   /// Returns the highest limit at which a cache evicts before the guard refuses writes; 0 without a guard.
   [[nodiscard]] std::int64_t cache_limit() const;
 

@@ -22,7 +22,7 @@ bool has_limit(const memory_report& node) {
 
 /// What one voter grants one of its groups.
 struct voter_grant {
-  std::int64_t room = 0;
+  std::int64_t budget = 0;
   std::int64_t margin = 0;
   std::int64_t capacity = 0;
 };
@@ -30,14 +30,14 @@ struct voter_grant {
 // An even share would stop the writers of one busy group early. So the groups together get half the margin on top.
 voter_grant grant_of_store(const memory_report& of, std::int64_t usual_margin) {
   const auto margin = std::min(of.margin, usual_margin);
-  return {TROUPE_MUTANT(budget_exceeds_voters) ? of.room() + of.limit
-                                               : std::min(of.room(), (of.room() + margin / 2) / of.groups),
+  return {TROUPE_MUTANT(budget_exceeds_voters) ? of.budget() + of.limit
+                                               : std::min(of.budget(), (of.budget() + margin / 2) / of.groups),
           margin / of.groups, of.limit - of.used + of.live_bytes};
 }
 
 /// Returns a group's share of what a cache has free. All groups evict for a waiting write.
 std::int64_t share_of_free(const memory_report& of) {
-  return ((TROUPE_MUTANT(shortage_evicts) ? of.room() : of.limit - of.used) - of.wanted) / of.groups;
+  return ((TROUPE_MUTANT(shortage_evicts) ? of.budget() : of.limit - of.used) - of.wanted) / of.groups;
 }
 
 std::int64_t share_of_reserve(const memory_report& of) {
@@ -45,29 +45,29 @@ std::int64_t share_of_reserve(const memory_report& of) {
 }
 
 voter_grant grant_of_cache(const memory_report& of, std::uint64_t group, std::int64_t usual_margin) {
-  // Evicting groups get no room on top. They take that half of the margin here instead, so that larger values fit.
+  // Evicting groups get no budget on top. They take that half of the margin here instead, so that larger values fit.
   voter_grant grant{of.is_backstop ? memory_limits::unbounded : share_of_free(of),
                     std::min({of.margin, (of.margin + of.margin / 2) / of.groups, cache_margin_factor * usual_margin}),
                     of.limit - of.used + of.live_bytes};
   if (of.wanting_group == group && of.used + of.wanted <= of.limit) // All that the waiting write needs is free.
-    grant.room += of.wanted;
+    grant.budget += of.wanted;
   if (const auto kept = of.limit - 2 * of.limit / reserve_part; grant.margin >= kept)
     grant.capacity = std::min(grant.capacity, kept); // A larger value would cost all keys, and its own.
-  if (of.most_room != 0)                             // Eviction must promise no room that the system would not bear.
-    grant.capacity = std::min(grant.capacity, std::max<std::int64_t>(of.most_room, 0) + grant.margin);
+  if (of.most_budget != 0)                           // Eviction must promise no budget that the system would not bear.
+    grant.capacity = std::min(grant.capacity, std::max<std::int64_t>(of.most_budget, 0) + grant.margin);
   return grant;
 }
 
 /// Returns the voter for whose data a cache evicts. Returns null while some guard would refuse writes before that:
-/// the room is then the guard's, and must cost no key.
+/// the budget is then the guard's, and must cost no key.
 const memory_report* find_fullest_cache(std::span<const memory_report> voters) {
   const memory_report* fullest = nullptr;
   auto guarded_budget = memory_limits::unbounded;
   for (const auto& each : voters) {
     if (each.is_limit_too_low())
       return nullptr;
-    if (has_limit(each) && (each.is_backstop || each.most_room != 0))
-      guarded_budget = std::min(guarded_budget, (each.is_backstop ? each.room() : each.most_room) / each.groups);
+    if (has_limit(each) && (each.is_backstop || each.most_budget != 0))
+      guarded_budget = std::min(guarded_budget, (each.is_backstop ? each.budget() : each.most_budget) / each.groups);
     if (has_limit(each) && !each.is_backstop && (fullest == nullptr || share_of_free(each) < share_of_free(*fullest)))
       fullest = &each;
   }
@@ -94,9 +94,9 @@ std::int64_t most_budget_within(std::int64_t headroom) {
 
 memory_report with_more_used(memory_report node, std::int64_t data_bytes, std::int64_t process_bytes) {
   node.used += data_bytes;
-  if (node.most_room != 0 && process_bytes > 0)
-    node.most_room =
-        most_budget_within(node.most_room * (node.most_room > 0 ? most_copies_of_new_data : 1) - process_bytes);
+  if (node.most_budget != 0 && process_bytes > 0)
+    node.most_budget =
+        most_budget_within(node.most_budget * (node.most_budget > 0 ? most_copies_of_new_data : 1) - process_bytes);
   return node;
 }
 
@@ -120,14 +120,14 @@ void take_newer_sizes(memory_report& voter, std::span<const replica_size> others
   voter = with_more_used(std::move(voter), added, added);
 }
 
-// A leader knows its own growth first. If it lacks the other groups', each leader could take the voter's whole room.
+// A leader knows its own growth first. If it lacks the other groups', each leader could take the voter's whole budget.
 void take_own_sizes(memory_report& voter, std::span<const replica_size> own) {
   take_newer_sizes(voter, own, std::ranges::all_of(voter.replicas, [&](const replica_size& each) {
                      return std::ranges::count(own, each.group, &replica_size::group) > 0;
                    }));
 }
 
-// Each voter's room is added to its own growth at that time. So an old report grants nothing twice.
+// Each voter's budget is added to its own growth at that time. So an old report grants nothing twice.
 memory_limits plan_limits(const memory_account& own, std::span<const memory_report> voters,
                           const eviction_facts& eviction) {
   const auto* cache = eviction.policy != kv::eviction_policy::noeviction ? find_fullest_cache(voters) : nullptr;
@@ -140,7 +140,7 @@ memory_limits plan_limits(const memory_account& own, std::span<const memory_repo
                                         : grant_of_store(each, eviction.usual_margin);
     const bool is_first = planned.limit == 0;
     planned.most_growth =
-        std::min(planned.most_growth, (its != each.replicas.end() ? its->growth : own.growth) + grant.room);
+        std::min(planned.most_growth, (its != each.replicas.end() ? its->growth : own.growth) + grant.budget);
     planned.margin = is_first ? grant.margin : std::min(planned.margin, grant.margin);
     planned.capacity = std::min(planned.capacity, std::max(grant.capacity, least_entry_budget));
     planned.limit = is_first ? each.limit : std::min(planned.limit, each.limit);
@@ -160,10 +160,10 @@ std::int64_t plan_session_growth(const memory_account& own, const memory_limits&
     return memory_limits::unbounded;
   const auto left = planned.session_share() - session_bytes;
   // Each group may take what is left of half the share, so that a large reply fits. The rest is divided.
-  const auto room = left <= 0 ? left : std::max(left / groups, left - planned.session_share() / 2);
-  const bool is_alike = own.is_set && (room > 0) == (own.session_budget() > 0)
-      && std::abs(room - own.session_budget()) < planned.session_share() / 16;
-  return is_alike ? own.limits.most_session_growth : own.session_growth + room;
+  const auto budget = left <= 0 ? left : std::max(left / groups, left - planned.session_share() / 2);
+  const bool is_alike = own.is_set && (budget > 0) == (own.session_budget() > 0)
+      && std::abs(budget - own.session_budget()) < planned.session_share() / 16;
+  return is_alike ? own.limits.most_session_growth : own.session_growth + budget;
 }
 
 bool needs_renewal(const memory_account& account, const memory_limits& planned) {
@@ -175,7 +175,7 @@ bool needs_renewal(const memory_account& account, const memory_limits& planned) 
   alike.capacity = present.capacity;
   if (alike != present || std::abs(planned.capacity - present.capacity) > present.capacity / 16)
     return true;
-  const auto before = account.room();
+  const auto before = account.budget();
   const auto after = planned.most_growth - account.growth;
   // A full group opens only when a 64th of the limit is free, or a quarter of its margin.
   // Otherwise it would flip all the time.

@@ -11,13 +11,13 @@
 
 namespace troupe::resp {
 
-/// By so many bytes a node's data may pass its room, if the system allows that much.
+/// By so many bytes a node's data may pass its budget, if the system allows that much.
 inline constexpr std::int64_t usual_memory_margin = std::int64_t{64} << 20;
 
 /// A cache's group has a margin so many times as large. Within one usual margin, its leader evicts by use.
 inline constexpr std::int64_t cache_margin_factor = 4;
 
-/// Returns `memory_report::most_room` for `memory_guard::headroom`.
+/// Returns `memory_report::most_budget` for `memory_guard::headroom`.
 [[nodiscard]] std::int64_t most_budget_within(std::int64_t headroom);
 
 /// Returns the report of a node that counts `data_bytes` more, and has `process_bytes` less headroom.

@@ -23,7 +23,7 @@ struct sentinel_event {
 class sentinel {
 public:
   /// A node that has had no master for this long sends its clients away, so that they ask the other nodes.
-  static constexpr auto patience = std::chrono::seconds{5};
+  static constexpr auto timeout = std::chrono::seconds{5};
 
   sentinel() = default;
   sentinel(std::string name, peer_id self, announcement own)
@@ -45,8 +45,8 @@ public:
   [[nodiscard]] std::vector<announced_member> others(const membership& members, bool as_sentinels = false) const;
   /// Returns where the members serve clients of Redis Cluster, this node included.
   [[nodiscard]] slot_map::node_list cluster_nodes(const membership& members) const;
-  /// Returns whether the node lost its master at least `patience` ago, and has found no other.
-  [[nodiscard]] bool is_cut_off(instant now) const { return lost_at_ && now - *lost_at_ >= patience; }
+  /// Returns whether the node lost its master at least `timeout` ago, and has found no other.
+  [[nodiscard]] bool is_cut_off(instant now) const { return lost_at_ && now - *lost_at_ >= timeout; }
 
 private:
   [[nodiscard]] std::optional<announcement> choose_master(const membership& members) const;

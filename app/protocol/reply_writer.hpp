@@ -81,7 +81,7 @@ public:
   [[nodiscard]] std::string& out() { return *out_; }
 
   /// Counts bytes of the reply that are not in the string. Throws `reply_too_large` if there is no room for them.
-  void take_room(std::size_t bytes) {
+  void take_budget(std::size_t bytes) {
     require_room(bytes);
     end_ -= bytes;
     shared_bytes_ += may_travel_ ? bytes : 0;

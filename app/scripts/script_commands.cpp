@@ -172,7 +172,7 @@ void script_commands::execute_in_store(const commands::command& row, command_wor
   if (const auto effects = request_.effects.steps().size(); std::bit_width(effects) > std::bit_width(effects_before))
     static_cast<void>(take_memory(2 * effects, 0)); // Their buffer doubles.
   if (context.lacks_room || (context.account != nullptr && outer_.all.is_over_budget()))
-    size_error_ = row.is_pure_read() ? commands::script_lacks_memory : commands::script_lacks_room;
+    size_error_ = row.is_pure_read() ? commands::script_lacks_memory : commands::script_exceeds_budget;
   pulse();
   if (row.is_write())
     request_.times->in_writes += options_.clock() - began;

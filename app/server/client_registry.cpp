@@ -13,7 +13,7 @@ namespace {
 /// Returns the room that is allocated for the rest of a large value.
 std::size_t reserved_input_of(const connection& client) {
   constexpr std::size_t negligible_bytes = std::size_t{1} << 20;
-  return client.input_room().size() > negligible_bytes ? client.input_room().size() : 0;
+  return client.input_space().size() > negligible_bytes ? client.input_space().size() : 0;
 }
 
 } // namespace
@@ -49,9 +49,9 @@ void client_registry::receive(client_connection& from, const event::received& in
     return;
   from.pace.count(input.bytes.size(), limits_.each.transfer_rate, node_.now);
   // Huge pages fill a buffer sooner, but all clients wait for each of them.
-  const auto room = from.core.input_room();
+  const auto room = from.core.input_space();
   const auto* end = room.data() + room.size();
-  if (std::exchange(from.room_end, end) != end && room.size() > limits_.each.piece_bytes)
+  if (std::exchange(from.space_end, end) != end && room.size() > limits_.each.piece_bytes)
     prefer_small_pages(room);
 }
 

@@ -36,7 +36,7 @@ struct client_connection {
   std::uint64_t socket; ///< What actions call its socket.
   connection core;
   transfer_pace pace;
-  const char* room_end = nullptr; ///< Of its input buffer, when its input was last paced.
+  const char* space_end = nullptr; ///< Of its input buffer, when its input was last paced.
   std::optional<instant> timer;
   instant read_at; ///< When its socket last took output.
   // What the registry's sums count for this client.

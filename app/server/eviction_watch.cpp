@@ -92,7 +92,7 @@ std::int64_t eviction_watch::data_groups() const {
 // A renewal spreads a large write's overdraft over the node's groups. One group alone might have to evict that value.
 bool eviction_watch::awaits_renewal(group_record& group) const {
   const auto& limits = group.account.limits;
-  if (data_groups() == 1 || group.account.room() >= -std::max(limits.margin / 16, limits.reserve)) {
+  if (data_groups() == 1 || group.account.budget() >= -std::max(limits.margin / 16, limits.reserve)) {
     group.overdrawn_since.reset();
   } else if (!group.overdrawn_since) {
     group.overdrawn_since = node_.now;
@@ -108,7 +108,7 @@ void eviction_watch::begin_round(group_record& group) {
   const auto& account = group.account;
   const auto reserve = account.limits.reserve;
   // After a restart, the account has the former flags' policy until the leader renews it.
-  if (reserve <= 0 || account.room() >= reserve || node_.settings.now().policy == kv::eviction_policy::noeviction) {
+  if (reserve <= 0 || account.budget() >= reserve || node_.settings.now().policy == kv::eviction_policy::noeviction) {
     group.is_exhausted = false;
     group.spared_rounds = 0;
     return;
@@ -128,7 +128,7 @@ void eviction_watch::begin_round(group_record& group) {
   const auto evictable =
       (kv::is_volatile(policy) ? sum(node_.stores.expiring) : keys) / static_cast<std::uint64_t>(data_groups());
   group.victims =
-      std::min(static_cast<std::uint64_t>(2 * reserve - account.room()) / key_bytes + 1, most_victims_of_round);
+      std::min(static_cast<std::uint64_t>(2 * reserve - account.budget()) / key_bytes + 1, most_victims_of_round);
   const auto samples = std::max(group.victims * commands::samples_per_victim(policy), least_samples_of_round);
   const auto query =
       commands::candidates_query(policy, commands::whole_share * samples / (evictable + 1) + 1, node_.store_time);
@@ -140,7 +140,7 @@ void eviction_watch::begin_round(group_record& group) {
   group.has_failed = false;
   for (const auto store : stores)
     submit(group, store, operation::query, query);
-  // A new leader may still replay its log. An entry without victims returns the present room.
+  // A new leader may still replay its log. An entry without victims returns the present budget.
   if (!group.is_budget_confirmed)
     submit(group, stores.front(), operation::command, commands::evict_entry(0, {}));
 }
@@ -161,8 +161,8 @@ void eviction_watch::receive(const operation_outcome& ended) {
     for (const auto& each : sample->candidates)
       group.candidates.push_back({ended.store, each});
   } else if (ended.answer.starts_with(':')) { // The replica's own report may come later.
-    const auto room = strict_integer(ended.answer.substr(1, ended.answer.size() - 3));
-    group.account.growth = group.account.limits.most_growth - room.value_or(group.account.room());
+    const auto budget = strict_integer(ended.answer.substr(1, ended.answer.size() - 3));
+    group.account.growth = group.account.limits.most_growth - budget.value_or(group.account.budget());
     group.is_budget_confirmed = true;
   } else {
     group.has_failed = true;
@@ -193,7 +193,7 @@ std::int64_t eviction_watch::wanted_budget(const group_record& group) const {
 void eviction_watch::choose(group_record& group) {
   auto candidates = std::exchange(group.candidates, {});
   group.is_exhausted = candidates.empty() && !group.has_failed;
-  if (!group.is_budget_confirmed || group.account.room() >= group.account.limits.reserve)
+  if (!group.is_budget_confirmed || group.account.budget() >= group.account.limits.reserve)
     return;
   const auto wanted = wanted_budget(group);
   std::ranges::stable_sort(candidates, std::greater{}, [](const stored_candidate& each) { return each.key.score; });
@@ -206,11 +206,11 @@ void eviction_watch::choose(group_record& group) {
     candidates.resize(is_spared ? 0 : (candidates.size() + 1) / 2);
   }
   std::map<store_id, std::vector<commands::eviction_candidate>> chosen;
-  auto room = group.account.room();
+  auto budget = group.account.budget();
   for (const auto& each : std::span{candidates}.first(std::min<std::size_t>(candidates.size(), group.victims))) {
-    if (room >= wanted)
+    if (budget >= wanted)
       break;
-    room += static_cast<std::int64_t>(each.key.bytes);
+    budget += static_cast<std::int64_t>(each.key.bytes);
     chosen[each.store].push_back(each.key);
   }
   for (const auto& [store, victims] : chosen)
@@ -220,7 +220,7 @@ void eviction_watch::choose(group_record& group) {
       submit(group, store, operation::command, commands::evict_entry(wanted, left.first(count)));
       left = left.subspan(count);
     }
-  if (group.awaited == 0 && !group.is_exhausted && group.account.room() < group.account.limits.reserve)
+  if (group.awaited == 0 && !group.is_exhausted && group.account.budget() < group.account.limits.reserve)
     group.has_failed = true;
 }
 
@@ -267,23 +267,23 @@ bool eviction_watch::awaits_first_limits() {
 }
 
 void eviction_watch::limit_writers() {
-  auto room = memory_limits::unbounded;
+  auto budget = memory_limits::unbounded;
   for (const auto& [id, group] : groups_)
     if (group.account.limits.overdraft > 0 && !group.is_exhausted && takes_writes(id))
-      room = std::min(room, group.account.room());
-  if (room > 0)
+      budget = std::min(budget, group.account.budget());
+  if (budget > 0)
     hold_.reset();
   else if (!hold_)
-    hold_ = writer_hold{node_.now, node_.now, room};
-  else if (std::exchange(hold_->room, room) < room)
+    hold_ = writer_hold{node_.now, node_.now, budget};
+  else if (std::exchange(hold_->budget, budget) < budget)
     hold_->last_progress = node_.now;
   const bool is_outrun = hold_ && node_.now < hold_->last_progress + eviction_timeout
       && node_.now < hold_->began + longest_hold_of_writers;
   node_.paused.awaits_room = awaits_first_limits() || is_outrun;
-  // Other nodes have writers, too. So this one's may use half of the least room.
+  // Other nodes have writers, too. So this one's may use half of the least budget.
   node_.paused.write_window.reset();
-  if (room != memory_limits::unbounded)
-    node_.paused.write_window = static_cast<std::size_t>(std::max<std::int64_t>(room, 0) / 2);
+  if (budget != memory_limits::unbounded)
+    node_.paused.write_window = static_cast<std::size_t>(std::max<std::int64_t>(budget, 0) / 2);
 }
 
 } // namespace troupe::resp

@@ -17,7 +17,7 @@
 
 namespace troupe::resp {
 
-/// A group evicts in rounds, while its room is below its reserve. A round asks each of the group's stores for
+/// A group evicts in rounds, while its budget is below its reserve. A round asks each of the group's stores for
 /// candidates, chooses the worst of them all, and logs them. A new leader needs nothing from the old one.
 class eviction_watch {
 public:
@@ -55,7 +55,7 @@ private:
     std::uint64_t victims = 0;           ///< The most that the round is to choose.
     std::uint64_t live_bytes = 0;        ///< Of the stores that have answered.
     std::vector<stored_candidate> candidates;
-    std::optional<instant> overdrawn_since; ///< Set while it is far past its room.
+    std::optional<instant> overdrawn_since; ///< Set while it is far past its budget.
     std::int64_t overdrawn_ceiling = 0;     ///< Its `most_growth` then.
   };
 
@@ -63,7 +63,7 @@ private:
   struct writer_hold {
     instant began;
     instant last_progress;
-    std::int64_t room = 0; ///< The least of any group, as last seen.
+    std::int64_t budget = 0; ///< The least of any group, as last seen.
   };
 
   [[nodiscard]] std::vector<store_id> led_stores(std::uint64_t group) const;

@@ -310,7 +310,7 @@ void gateway::execute(action::report_behind_stores& order) {
     send(relay, replica_report{{std::move(order.report)}});
 }
 
-void gateway::execute(sharding::room_changed change) {
+void gateway::execute(sharding::budget_changed change) {
   send(options_.shards, std::move(change));
 }
 

@@ -160,7 +160,7 @@ private:
   void execute(const kill_evaluation& order);
   void execute(sharding::shard_batch& batch);
   void execute(sharding::shard_notice& notice);
-  void execute(sharding::room_changed change);
+  void execute(sharding::budget_changed change);
   void execute(const action::change_shards& order);
   void execute(const action::change_members& order);
   void execute(action::raise_level order);

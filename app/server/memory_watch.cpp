@@ -107,7 +107,7 @@ void memory_watch::note_status() {
 bool memory_watch::note_shrinking(const memory_account& account) {
   const auto own = node_.memory.find(peer_id{node_.home.node});
   const auto has_grown = [&](const replica_size& measured) {
-    return measured.group == account.group && account.growth - measured.growth > account.room() / 8;
+    return measured.group == account.group && account.growth - measured.growth > account.budget() / 8;
   };
   const bool is_due = own != node_.memory.end() && std::ranges::any_of(own->second.replicas, has_grown);
   is_report_urgent_ = is_report_urgent_ || is_due;
@@ -179,7 +179,7 @@ memory_report memory_watch::make_report() const {
   memory_report own{.limit = as_memory_size(node_.memory_limit()),
                     .is_backstop = limit_ == 0 && system.allowed != 0,
                     .live_bytes = as_memory_size(stores.live_bytes),
-                    .most_room = most_budget_within(node_.guard.headroom()),
+                    .most_budget = most_budget_within(node_.guard.headroom()),
                     .groups = std::max<std::int64_t>(std::ranges::count_if(stores.accounts, &memory_account::group), 1),
                     .replicas = stores.replicas,
                     .resident = system.resident,
@@ -202,7 +202,7 @@ memory_report memory_watch::make_report() const {
     own.limit = std::min(own.limit, own.cache_limit);
   }
   const auto margins = is_cache ? cache_margin_factor * (node_.shards ? 2 : 1) : 1;
-  own.margin = node_.guard.margin_beside(own.room(), margins * node_.memory_margin, node_.shards != nullptr);
+  own.margin = node_.guard.margin_beside(own.budget(), margins * node_.memory_margin, node_.shards != nullptr);
   // Waiting writes take turns, in the same order at all nodes. Together they might not fit.
   for (const auto& each : node_.stores.room_requests)
     if (node_.store_time < each.until && std::pair{each.bytes, each.group} > std::pair{own.wanted, own.wanting_group}) {
@@ -224,7 +224,7 @@ void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) 
   const auto kept_free = !is_limit_new && (was_full || is_refusing) ? own.limit / 64 : 0;
   const bool evicts =
       std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.limits.overdraft > 0; });
-  const bool is_short = own.most_room != 0 && own.most_room < std::min(kept_free, own.margin / 4);
+  const bool is_short = own.most_budget != 0 && own.most_budget < std::min(kept_free, own.margin / 4);
   is_full_ = is_limited && (own.used > own.limit - kept_free || is_short) && (is_refusing || !evicts);
   if (sets_oom_flag || (!node_.shards && !is_limited && !account_of(0).is_set))
     upkeep_.set_full(root_store, is_full_);
@@ -240,13 +240,13 @@ void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) 
   const auto in_steps = [step = std::max<std::int64_t>(node_.least_memory_limit / 4, 1)](std::int64_t bytes) {
     return static_cast<std::uint64_t>(std::max<std::int64_t>(bytes, 0) / step * step);
   };
-  sharding::room_changed next{is_full_};
+  sharding::budget_changed next{is_full_};
   if (is_limited)
-    next.room = in_steps(std::min(own.limit - own.used, node_.guard.headroom()));
+    next.budget = in_steps(std::min(own.limit - own.used, node_.guard.headroom()));
   if (is_limited && evicts && !own.is_backstop)
     next.evictable = in_steps(evictable_bytes(own, node_.settings.now().policy));
-  next.reserved = shards_room_.reserved;
-  if (std::exchange(shards_room_, next) != next)
+  next.reserved = shards_budget_.reserved;
+  if (std::exchange(shards_budget_, next) != next)
     out_.add(next);
 }
 
@@ -256,13 +256,13 @@ void memory_watch::update_fullness(const memory_report& own, bool is_limit_new) 
 std::map<std::uint64_t, shard_id> memory_watch::arrivals() const {
   std::map<std::uint64_t, shard_id> found;
   const auto* view = node_.shards ? node_.shards->view.get() : nullptr;
-  if (view == nullptr || !shards_room_.room)
+  if (view == nullptr || !shards_budget_.budget)
     return found;
   for (const auto& [shard, move] : view->map->moves)
     if (view->sizes.contains(shard) && sharding::gets_copy(*view->map, move, peer_id{node_.home.node})
         && can_send(*view, move.from)
         && (view->sizes.at(shard).bytes > sharding::most_unreserved_bytes / 2
-            || shards_room_.reserved.contains(move.number)))
+            || shards_budget_.reserved.contains(move.number)))
       found[move.number] = shard;
   return found;
 }
@@ -283,19 +283,19 @@ std::int64_t memory_watch::granted_budget() const {
     if (account != node_.stores.accounts.end() && account->is_set
         && follows_limits(*node_.shards->view, group_id{static_cast<std::uint32_t>(group.id)},
                           peer_id{node_.home.node}))
-      sum = std::min(sum + std::max<std::int64_t>(account->room(), 0), memory_limits::unbounded);
+      sum = std::min(sum + std::max<std::int64_t>(account->budget(), 0), memory_limits::unbounded);
   }
   return sum;
 }
 
-// A shard that the node lacks counts whole from its reservation on, so the leaders take it from their groups' room.
+// A shard that the node lacks counts whole from its reservation on, so the leaders take it from their groups' budget.
 // Movers learn of a reservation only once this node's replicas have applied such limits.
-// A reservation may grow into the margin. Only a replaced disk or a cache may begin a move without room.
+// A reservation may grow into the margin. Only a replaced disk or a cache may begin a move without budget.
 void memory_watch::reserve_for_moves(memory_report& own) {
   const bool evicts =
       std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.limits.policy != 0; });
   const auto left_in = [evicts](const memory_report& node) {
-    return node.margin + (evicts && node.most_room >= 0 ? node.limit - node.used : node.room());
+    return node.margin + (evicts && node.most_budget >= 0 ? node.limit - node.used : node.budget());
   };
   const auto data_of = [this](shard_id shard, std::uint64_t bytes) {
     const auto& owned = node_.stores.shard_bytes;
@@ -307,7 +307,7 @@ void memory_watch::reserve_for_moves(memory_report& own) {
     return as_memory_size(need - std::min<std::uint64_t>(need, arrived.contains(shard) ? arrived.at(shard) : 0));
   };
   const auto open = arrivals();
-  auto kept = shards_room_.reserved;
+  auto kept = shards_budget_.reserved;
   std::erase_if(kept, [&](const auto& each) { return !open.contains(each.first); });
   for (const auto& [move, bytes] : kept)
     own = with_more_used(own, data_of(open.at(move), bytes), need_of(open.at(move), bytes));
@@ -320,15 +320,15 @@ void memory_watch::reserve_for_moves(memory_report& own) {
     const auto& map = *node_.shards->view->map;
     const bool is_new_disk = has_member(map.groups.at(map.moves.at(shard).from), peer_id{node_.home.node});
     const bool may_use_margin = before != 0 || evicts || is_new_disk;
-    if (bytes > before && left_in(more) >= 0 && (may_use_margin || more.room() >= 0)) {
+    if (bytes > before && left_in(more) >= 0 && (may_use_margin || more.budget() >= 0)) {
       own = more;
       wanted[move] = bytes;
     }
   }
   is_report_urgent_ = is_report_urgent_ || wanted != kept;
   const auto& reserved = wanted != kept && granted_budget() <= left_in(own) ? wanted : kept;
-  if (std::exchange(shards_room_.reserved, reserved) != reserved)
-    out_.add(shards_room_);
+  if (std::exchange(shards_budget_.reserved, reserved) != reserved)
+    out_.add(shards_budget_);
 }
 
 // -- renewing --------------------------------------------------------------------------------------------------------
@@ -478,7 +478,7 @@ void memory_watch::renew(const known_group& group) {
   const bool may_forget_voter = lacks_reports && account.is_set && planned.limit != account.limits.limit
       && planned.most_growth > account.limits.most_growth;
   if (may_forget_voter || !needs_renewal(account, planned)
-      || (TROUPE_MUTANT(budget_not_renewed) && account.is_set && account.room() <= 0))
+      || (TROUPE_MUTANT(budget_not_renewed) && account.is_set && account.budget() <= 0))
     return;
   upkeep_.submit_limits(group.store, commands::memory_entry(group.id, planned, is_proposal));
   sent_[group.id] = {planned, is_proposal ? node_.now - limits_timeout : node_.now};

@@ -1,5 +1,5 @@
 /// \file
-/// Measures a node's memory, and renews the room of the groups that it leads.
+/// Measures a node's memory, and renews the budget of the groups that it leads.
 #pragma once
 
 #include "app/health/memory_status.hpp"
@@ -19,7 +19,7 @@
 
 namespace troupe::resp {
 
-/// Below feature level 3 there is no room, only a mark. An unsharded leader sets it by its own memory, and a sharded
+/// Below feature level 3 there is no budget, only a mark. An unsharded leader sets it by its own memory, and a sharded
 /// node reports to the leaders of its groups.
 class memory_watch {
 public:
@@ -35,7 +35,7 @@ public:
   void begin_check();
   void note_statistics();
   void note_status();
-  /// Returns whether a check is due at once, because writers have taken much of the room since the last one.
+  /// Returns whether a check is due at once, because writers have taken much of the budget since the last one.
   [[nodiscard]] bool note_shrinking(const memory_account& account);
 
   /// Returns whether a check is due at once, because a move has begun that needs a reservation. Call it for each view.
@@ -99,7 +99,7 @@ private:
   std::vector<memory_note> notes_;            ///< Likewise.
   std::optional<std::string> cause_;          ///< For `explain`, until the next report.
   bool is_full_ = false;                      ///< By its own memory.
-  sharding::room_changed shards_room_;        ///< The last one.
+  sharding::budget_changed shards_budget_;    ///< The last one.
   std::uint64_t last_arrival_ = 0;            ///< The highest move that `note_moves` has seen.
   std::map<std::uint64_t, sent_limits> sent_; ///< By group.
 };

@@ -296,7 +296,7 @@ void server::fire(const timers::timer& due) {
   case timer_kind::trim: return trim_heap();
   case timer_kind::idle: return sweeps_.close_idle();
   case timer_kind::no_master:
-    timers_.set(timer_kind::no_master, node_.now + sentinel::patience);
+    timers_.set(timer_kind::no_master, node_.now + sentinel::timeout);
     return end_subscribers();
   case timer_kind::subscriptions: return renew_subscriptions();
   case timer_kind::reports: return deliver_reports();
@@ -570,7 +570,7 @@ void server::handle(store_id /*store*/, const commands::account_changed& change)
   if (reserve > 0)
     eviction_.note_account(change.account);
   // New limits divide a large write's excess among the groups, before its own has evicted all of it.
-  if (reserve > 0 ? node_.shards && change.account.room() < -reserve : memory_.note_shrinking(change.account))
+  if (reserve > 0 ? node_.shards && change.account.budget() < -reserve : memory_.note_shrinking(change.account))
     check_memory();
 }
 

@@ -132,7 +132,7 @@ void server::update_master() {
   if (node_.sentinel.has_master())
     timers_.cancel(timer_kind::no_master);
   else if (had_master)
-    timers_.set(timer_kind::no_master, node_.now + sentinel::patience);
+    timers_.set(timer_kind::no_master, node_.now + sentinel::timeout);
   submit();
 }
 

@@ -181,7 +181,7 @@ struct server_output {
       std::variant<action::write, request_batcher::submission, action::set_timer, action::read, action::last_reply,
                    action::end_output, action::close, action::ask_state, action::hand_over, action::change_members,
                    action::raise_level, action::apply_settings, action::configure_stores, action::log,
-                   action::change_shards, sharding::shard_batch, sharding::shard_notice, sharding::room_changed,
+                   action::change_shards, sharding::shard_batch, sharding::shard_notice, sharding::budget_changed,
                    action::report_memory, kill_evaluation, action::report_behind_stores>>
       actions;
   std::vector<char> bytes;

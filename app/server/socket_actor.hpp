@@ -73,7 +73,7 @@ private:
     handle_event({from.tls_session() != nullptr ? socket_event::decrypted : socket_event::received, from.tag}, bytes);
   }
   void hear_taken(stream& by, std::size_t bytes) final { handle_event({socket_event::written, by.tag, bytes}, {}); }
-  void hear_last_byte(stream& from) final { handle_event({socket_event::input_ended, from.tag}, {}); }
+  void on_stream_last_byte(stream& from) final { handle_event({socket_event::input_ended, from.tag}, {}); }
   void lose(stream& lost) final { report_loss(lost, lost.tls_trouble()); }
 
   client_tls tls_;

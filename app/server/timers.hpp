@@ -20,7 +20,7 @@ enum class timer_kind : std::uint8_t {
   release,       ///< The next pages of a dropped string are freed.
   users,         ///< The leader is asked for the users again.
   batch,         ///< A small batch has waited long enough.
-  no_master,     ///< The node has had no leader for `sentinel::patience`.
+  no_master,     ///< The node has had no leader for `sentinel::timeout`.
   subscriptions, ///< The node's entry of subscriptions is repeated, or its lease renewed.
   memory,        ///< The memory in use is measured.
   trim,          ///< Free memory goes back to the system.

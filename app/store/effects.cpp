@@ -132,7 +132,7 @@ evaluation aborted(kv::databases& all, std::string_view error, std::int64_t held
 }
 
 /// Returns what the reply to a script's command may take. A write may end there, so all replicas need the same bound.
-std::size_t room_for_inner_reply(kv::databases& all) {
+std::size_t most_inner_reply_bytes(kv::databases& all) {
   return has_feature(all.context().level, feature::long_scripts) ? std::size_t{256} << 20 : kv::max_answer_bytes;
 }
 
@@ -145,7 +145,7 @@ void apply_step(kv::databases& all, std::string_view step) {
     const scoped_value no_scripts{all.context().scripts, nullptr};
     const scoped_value counted_by_fork{all.context().reads, nullptr};
     std::string unused;
-    static_cast<void>(execute(all, content, true, unused, room_for_inner_reply(all)));
+    static_cast<void>(execute(all, content, true, unused, most_inner_reply_bytes(all)));
     break;
   }
   case 's': all.scripts().add_source(content.substr(0, kv::digest_bytes), content.substr(kv::digest_bytes)); break;
@@ -209,7 +209,7 @@ public:
     const kv::fork_budget::enforcement in_engine{false};
     const auto reply = engine_.run(c, request_);
     if (is_budget_spent()) // No later command of a transaction may meet a value that was changed in part.
-      throw script_aborted{std::string{script_lacks_room}};
+      throw script_aborted{std::string{script_exceeds_budget}};
     if (!request_.memory.take(2 * reply.size()))
       throw script_aborted{std::string{script_lacks_memory}, true};
     if (std::exchange(request_.is_refused, false) && reply.starts_with('-'))
@@ -299,10 +299,10 @@ void effect_log::execute(const command& row, const call_header& header, command_
   const auto before = out.size();
   try {
     const kv::fork_budget::enforcement in_command{true};
-    commands::execute(all_, row, with_limits, arguments, true, out, room_for_inner_reply(all_));
+    commands::execute(all_, row, with_limits, arguments, true, out, most_inner_reply_bytes(all_));
   } catch (const fork_abandoned&) {
     out.resize(before);
-    reply::append_error(out, script_lacks_room);
+    reply::append_error(out, script_exceeds_budget);
     all_.context().lacks_room = true;
   }
 }
@@ -400,7 +400,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
     const auto changes_before = fork.all.shared().changes - fork.all.shared().expired_keys;
     fork.execute(entry, answer);
     if (fork.all.is_over_budget() || is_budget_spent())
-      throw script_aborted{std::string{script_lacks_room}};
+      throw script_aborted{std::string{script_exceeds_budget}};
     // A refusal is no result, so the session must not store it.
     if (starts_with_code(entry, kv::opcode::once) && !runner.refusal.empty() && !request.has_written
         && fork.all.shared().changes - fork.all.shared().expired_keys == changes_before
@@ -426,7 +426,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
       engine.report_limit(request, why.error);
     return aborted(fork.all, why.error, is_long_level ? time_held_up(request, false) : 0);
   } catch (const fork_abandoned&) {
-    return aborted(fork.all, script_lacks_room, is_long_level ? time_held_up(request, false) : 0);
+    return aborted(fork.all, script_exceeds_budget, is_long_level ? time_held_up(request, false) : 0);
   } catch (const std::bad_alloc&) {
     return aborted(fork.all, script_lacks_memory, is_long_level ? time_held_up(request, false) : 0);
   } catch (const unknown_entry&) {

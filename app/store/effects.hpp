@@ -48,7 +48,7 @@ inline constexpr std::string_view not_evaluated = "ERR the leader gave up on thi
                                                   "before it took too long; nothing was done";
 
 /// Answers a script whose writes do not fit into the room of its entry.
-inline constexpr std::string_view script_lacks_room =
+inline constexpr std::string_view script_exceeds_budget =
     "OOM command not allowed when used memory > 'maxmemory'. The script's writes do not fit; nothing was done";
 
 /// A command that ACL rules have denied to a script.

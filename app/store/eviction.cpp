@@ -16,7 +16,7 @@ using kv::eviction_policy;
 
 constexpr std::uint8_t asks_candidates = 'c';
 constexpr std::uint8_t reports_reads = 'u';
-constexpr char sample_mark = '+';
+constexpr char sample_tag = '+';
 constexpr std::uint64_t most_samples_of_query = 32'768;
 
 std::string eviction_content(kv::opcode code, std::string_view argument) {
@@ -109,7 +109,7 @@ std::string candidates_query(eviction_policy policy, std::uint64_t share, std::i
 }
 
 std::optional<eviction_sample> read_eviction_sample(std::string_view answer) {
-  if (!answer.starts_with(sample_mark))
+  if (!answer.starts_with(sample_tag))
     return std::nullopt;
   number_reader in{answer.substr(1)};
   eviction_sample sample{in.next()};
@@ -128,9 +128,9 @@ std::string reads_query(std::span<const kv::read_sample> reads, std::int64_t tim
   return eviction_content(kv::opcode::eviction, argument);
 }
 
-std::string evict_entry(std::int64_t room, std::span<const eviction_candidate> victims) {
+std::string evict_entry(std::int64_t budget, std::span<const eviction_candidate> victims) {
   std::string argument;
-  put_numbers(argument, room);
+  put_numbers(argument, budget);
   for (const auto& each : victims)
     put_numbers(argument, each.database, each.key_hash, each.state_hash);
   return eviction_content(kv::opcode::evict, argument);
@@ -172,7 +172,7 @@ bool eviction_sampler::answer(kv::databases& all, std::string_view argument, std
   const auto kept = std::min<std::size_t>(found.size(), shares * found.size() / samples_per_victim(policy) + 2);
   std::ranges::nth_element(found, found.begin() + static_cast<std::ptrdiff_t>(kept), std::greater{},
                            &sampled_key::score);
-  put_numbers(out += sample_mark, all.live_bytes());
+  put_numbers(out += sample_tag, all.live_bytes());
   for (const auto& each : std::span{found}.first(kept))
     put_numbers(out, each.database, each.hash, each.record->state_hash(each.hash), each.record->live_bytes(),
                 each.score);
@@ -215,8 +215,8 @@ void eviction_sampler::sample(const kv::databases& all, unsigned database, evict
 
 // -- entries ---------------------------------------------------------------------------------------------------------
 
-// The policy may have changed since the leader chose, and another leader's entry may have made room.
-bool apply_evict_entry(kv::databases& all, const memory_limits& limits, std::int64_t room, std::string_view argument,
+// The policy may have changed since the leader chose, and another leader's entry may have freed memory.
+bool apply_evict_entry(kv::databases& all, const memory_limits& limits, std::int64_t budget, std::string_view argument,
                        std::string& out) {
   number_reader in{argument};
   const auto wanted_budget = in.next<std::int64_t>();
@@ -230,15 +230,15 @@ bool apply_evict_entry(kv::databases& all, const memory_limits& limits, std::int
   if (!in.complete() || !has_feature(all.context().level, feature::eviction))
     return false;
   const auto policy = policy_in_force(all, limits.policy);
-  for (std::size_t i = 0; i < victims.size() && policy != eviction_policy::noeviction && room < wanted_budget; ++i) {
+  for (std::size_t i = 0; i < victims.size() && policy != eviction_policy::noeviction && budget < wanted_budget; ++i) {
     if (i % kv::trie_prefetch::most_keys == 0)
       prefetch_victims(all, std::span{victims}.subspan(i));
     const auto& each = victims[i];
     auto& space = all.at(each.database);
     if (const auto* found = find_victim(space, each); found != nullptr && is_evictable_key(*found, policy))
-      room += static_cast<std::int64_t>(evict_record(space, *found));
+      budget += static_cast<std::int64_t>(evict_record(space, *found));
   }
-  reply::append_integer(out, room);
+  reply::append_integer(out, budget);
   return true;
 }
 
@@ -249,7 +249,7 @@ bool can_make_room(const kv::databases& all, const memory_account& account, bool
   for (unsigned database = 0; database < kv::databases::count; ++database)
     if (evictable_keys(all.at(database), policy) > 0)
       return true;
-  return is_shard && account.room() + account.limits.overdraft > 0;
+  return is_shard && account.budget() + account.limits.overdraft > 0;
 }
 
 // The index is no seed: a script whose effects travel in pieces has a lower one at the speculative state.

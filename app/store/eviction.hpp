@@ -4,7 +4,7 @@
 ///
 ///     opcode::eviction   'c' time, policy, share           a query for candidates
 ///     opcode::eviction   'u' time, { u64 read_sample }     a query that counts a follower's reads
-///     opcode::evict      room, { database, key hash, state hash }
+///     opcode::evict      budget, { database, key hash, state hash }
 ///
 /// Each is one argument of app/kv/command.hpp. Numbers without a type are varints.
 #pragma once
@@ -49,8 +49,8 @@ inline constexpr std::size_t most_victims_of_entry = 1024;
 /// Reads the answer to that query. Returns nothing if it is an error.
 [[nodiscard]] std::optional<eviction_sample> read_eviction_sample(std::string_view answer);
 [[nodiscard]] std::string reads_query(std::span<const kv::read_sample> reads, std::int64_t time);
-/// Returns the entry that removes `victims` in turn, until the group has `room` bytes. It replies the room afterwards.
-[[nodiscard]] std::string evict_entry(std::int64_t room, std::span<const eviction_candidate> victims);
+/// Returns the entry that removes `victims` in turn, until the group has `budget` bytes. It replies the new budget.
+[[nodiscard]] std::string evict_entry(std::int64_t budget, std::span<const eviction_candidate> victims);
 
 // -- at the store ----------------------------------------------------------------------------------------------------
 
@@ -76,14 +76,14 @@ private:
 };
 
 /// Executes the argument of an `opcode::evict`. Returns false, and changes nothing, if it is malformed.
-/// `room` is the group's at this moment.
-[[nodiscard]] bool apply_evict_entry(kv::databases& all, const memory_limits& limits, std::int64_t room,
+/// `budget` is the group's at this moment.
+[[nodiscard]] bool apply_evict_entry(kv::databases& all, const memory_limits& limits, std::int64_t budget,
                                      std::string_view argument, std::string& out);
 
-/// Returns whether a group without room accepts a write to this store, because eviction will make up for it.
+/// Returns whether a group without budget accepts a write to this store, because eviction will make up for it.
 [[nodiscard]] bool can_make_room(const kv::databases& all, const memory_account& account, bool is_shard);
 
-/// Evicts about `bytes` for the present entry, which has found no room. All replicas choose the same keys, so this
+/// Evicts about `bytes` for the present entry, which has found no budget. All replicas choose the same keys, so this
 /// cannot go by use. With `spares_written` it skips the keys that the entry has written.
 void evict_for_entry(kv::databases& all, const memory_limits& limits, std::uint64_t bytes, bool spares_written);
 

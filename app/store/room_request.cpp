@@ -13,7 +13,7 @@ namespace {
 
 constexpr std::int64_t milliseconds_of_room_request = 2000;
 
-/// Returns what keys of `key_bytes` take from the room that eviction can make. The groups of a node evict in equal
+/// Returns what keys of `key_bytes` take from the budget that eviction can make. The groups of a node evict in equal
 /// parts.
 std::uint64_t budget_taken_by(std::uint64_t key_bytes, const memory_limits& limits) {
   const auto groups = limits.limit / reserve_part / std::max<std::int64_t>(limits.reserve, 1);
@@ -59,16 +59,16 @@ bool apply_want_room(kv::databases& all, std::string_view argument, room_request
   if (!in.complete())
     return false;
   if (!all.shared().is_full && has_room_for(all, bytes)) {
-    out += room_is_free;
+    out += budget_is_free;
   } else if (account->limits.policy == 0) { // Eviction pauses while a node is short of memory.
-    out += std::cmp_greater(bytes, account->limits.capacity) ? room_is_impossible : room_is_awaited;
+    out += std::cmp_greater(bytes, account->limits.capacity) ? budget_is_impossible : budget_is_awaited;
   } else if (bytes + budget_taken_by(key_bytes, account->limits) > budget_by_eviction(all)) {
-    out += room_is_impossible;
+    out += budget_is_impossible;
   } else {
     const auto now = all.clock().now;
     if (const auto wanted = static_cast<std::int64_t>(bytes); wanted >= noted.bytes || now >= noted.until)
       noted = {account->group, wanted, now + milliseconds_of_room_request};
-    out += room_is_awaited;
+    out += budget_is_awaited;
   }
   return true;
 }

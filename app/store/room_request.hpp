@@ -1,5 +1,5 @@
 /// \file
-/// How a write that is larger than room and margin has keys evicted before it. See docs/decisions/0038-eviction.md.
+/// How a write that is larger than budget and margin has keys evicted before it. See docs/decisions/0038-eviction.md.
 ///
 ///     opcode::want_room   bytes, database, { key }      from feature level 3 on
 ///
@@ -16,11 +16,11 @@
 namespace troupe::commands {
 
 /// The answers to the entry.
-inline constexpr std::string_view room_is_free = ":1\r\n";
-inline constexpr std::string_view room_is_awaited = ":0\r\n";
-inline constexpr std::string_view room_is_impossible = ":-1\r\n";
+inline constexpr std::string_view budget_is_free = ":1\r\n";
+inline constexpr std::string_view budget_is_awaited = ":0\r\n";
+inline constexpr std::string_view budget_is_impossible = ":-1\r\n";
 
-/// The largest write that waits for room at a store. Only the replica's own node learns of it.
+/// The largest write that waits for budget at a store. Only the replica's own node learns of it.
 struct room_request {
   std::uint64_t group = 0;
   std::int64_t bytes = 0; ///< 0: none waits.

@@ -32,7 +32,7 @@ script_wishes take_wishes(std::string_view& content) {
 }
 
 script_report::script_report(script_wishes wishes, std::size_t entry_bytes)
-    : wishes_{wishes}, key_room_{std::min(most_bytes, entry_bytes / 16)}, command_room_{key_room_} {}
+    : wishes_{wishes}, key_bytes_left_{std::min(most_bytes, entry_bytes / 16)}, command_bytes_left_{key_bytes_left_} {}
 
 // Redis 7.0 tracks the declared keys at each read. From `feature::redis_7_2` on, `declared` is empty.
 void script_report::note(const command& row, std::uint8_t database, command_words arguments, command_words declared,
@@ -59,11 +59,11 @@ void script_report::note_read(std::string_view key, bool is_declared, effect_log
   if (!wishes_.reads || read_.contains(key))
     return;
   const auto bytes = kv::encoded_argument_bytes(key.size());
-  if (++keys_ > kv::most_tracked_keys || key.size() > kv::most_tracked_key_bytes || bytes > key_room_) {
+  if (++keys_ > kv::most_tracked_keys || key.size() > kv::most_tracked_key_bytes || bytes > key_bytes_left_) {
     wishes_.reads = false;
     return to.add_other_reads();
   }
-  key_room_ -= bytes;
+  key_bytes_left_ -= bytes;
   read_.emplace(key, is_declared);
   to.add_read(key);
 }
@@ -90,11 +90,11 @@ void script_report::forget_reads() {
 }
 
 void script_report::show(std::uint8_t database, command_words arguments, effect_log& to) {
-  if (commands_ == most_commands || command_room_ == 0) {
+  if (commands_ == most_commands || command_bytes_left_ == 0) {
     ++left_out_;
     return;
   }
-  const auto room = std::min(command_room_, most_command_bytes);
+  const auto room = std::min(command_bytes_left_, most_command_bytes);
   std::string words{static_cast<char>(database)};
   std::size_t count = 0;
   for (; count < arguments.size() && words.size() < room; ++count) {
@@ -105,7 +105,7 @@ void script_report::show(std::uint8_t database, command_words arguments, effect_
   if (count < arguments.size())
     kv::append_argument(words, more_of(arguments.size() - count, "arguments"));
   ++commands_;
-  command_room_ -= std::min(command_room_, kv::encoded_argument_bytes(words.size()));
+  command_bytes_left_ -= std::min(command_bytes_left_, kv::encoded_argument_bytes(words.size()));
   to.add_shown(words);
 }
 

@@ -54,8 +54,8 @@ private:
   void show(std::uint8_t database, command_words arguments, effect_log& to);
 
   script_wishes wishes_;
-  std::size_t key_room_ = 0;
-  std::size_t command_room_ = 0;
+  std::size_t key_bytes_left_ = 0;
+  std::size_t command_bytes_left_ = 0;
   std::size_t keys_ = 0;
   std::size_t commands_ = 0;
   std::size_t left_out_ = 0; ///< Commands of the present script.

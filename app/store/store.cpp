@@ -61,7 +61,7 @@ void store::begin_entries() {
 }
 
 inline bool store::lacks_room() const {
-  return account_->room() <= 0 && !commands::can_make_room(all_, *account_, listeners_.role == store_listeners::shard);
+  return account_->budget() <= 0 && !commands::can_make_room(all_, *account_, listeners_.role == store_listeners::shard);
 }
 
 std::int64_t store::growth_of_entry() const {
@@ -76,10 +76,10 @@ void store::evict_for_entry() {
   if (growth > room_request_.bytes / 2) // This is the write that has waited, or one that has taken its room.
     room_request_ = {};
   const auto quarter = account_->limits.margin / 4;
-  const auto excess = growth - account_->room() - quarter;
+  const auto excess = growth - account_->budget() - quarter;
   if (growth > 0 && excess > 0)
     commands::evict_for_entry(all_, account_->limits, static_cast<std::uint64_t>(std::min(growth, excess)),
-                              account_->room() > -2 * quarter);
+                              account_->budget() > -2 * quarter);
 }
 
 inline void store::open_account() {
@@ -95,7 +95,7 @@ inline void store::open_account() {
   session_bytes_before_ = state_.sessions.bytes();
   context.account = account_;
   context.most_live_bytes = *live_bytes_before_ + account_->entry_room();
-  room_before_ = account_->room();
+  room_before_ = account_->budget();
   all_.shared().is_full = lacks_room();
 }
 
@@ -111,9 +111,9 @@ inline void store::settle_account() {
     const auto step = [reserve](std::int64_t room) {
       return room <= 0 ? -1 : room / std::max<std::int64_t>(reserve / 4, 1);
     };
-    if (step(room_before_) != step(account_->room()) || (room_before_ < reserve) != (account_->room() < reserve))
+    if (step(room_before_) != step(account_->budget()) || (room_before_ < reserve) != (account_->budget() < reserve))
       changed_account_ = *account_;
-  } else if (const auto room = account_->room(); room < room_before_ && (room ^ room_before_) > room) [[unlikely]] {
+  } else if (const auto room = account_->budget(); room < room_before_ && (room ^ room_before_) > room) [[unlikely]] {
     if (account_->is_set && room > account_->limits.limit / 256) // The highest bit of the room is gone.
       changed_account_ = *account_;
   }
@@ -501,7 +501,7 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
   case opcode::evict: {
     const auto argument = arguments.next();
     return argument && arguments.ended()
-        && commands::apply_evict_entry(all_, account_->limits, account_->room() - growth_of_entry(), *argument, out);
+        && commands::apply_evict_entry(all_, account_->limits, account_->budget() - growth_of_entry(), *argument, out);
   }
   case opcode::want_room: {
     const auto argument = arguments.next();

@@ -63,11 +63,11 @@ bool makes_sense(std::string_view words) {
   }
 }
 
-std::size_t room_beside(std::size_t reply_bytes) {
+std::size_t budget_beside(std::size_t reply_bytes) {
   return kv::max_answer_bytes - std::min(kv::max_answer_bytes, reply_bytes);
 }
 
-/// Returns whether the entry has room for all commands. The leader has decided that for a transaction with scripts.
+/// Returns whether the entry has budget for all commands. The leader has decided that for a transaction with scripts.
 bool transaction_fits(kv::databases& all, std::span<const std::string_view> commands) {
   if (all.context().account == nullptr || all.context().scripts != nullptr
       || TROUPE_MUTANT(unbounded_transaction_growth))
@@ -100,15 +100,15 @@ public:
   }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
-  /// Replaces by an error each reply that would take the reads beyond `room`.
-  void fit(std::string& out, std::size_t room) const {
-    if (bytes_ <= room)
+  /// Replaces by an error each reply that would take the reads beyond `budget`.
+  void fit(std::string& out, std::size_t budget) const {
+    if (bytes_ <= budget)
       return;
     std::string fitted;
     std::size_t copied = 0;
     for (const auto& [at, bytes] : long_ones_) {
-      if (bytes <= room) {
-        room -= bytes;
+      if (bytes <= budget) {
+        budget -= bytes;
         continue;
       }
       fitted.append(out, copied, at - copied);
@@ -182,7 +182,7 @@ bool execute_transaction(kv::databases& all, std::string_view content, std::stri
     all.context().is_refused = true;
     return true;
   }
-  // Below the level, a read's reply takes room from later writes. So every replica has to build it.
+  // Below the level, a read's reply takes budget from later writes. So every replica has to build it.
   const bool runs_reads_apart = has_feature(all.context().level, feature::limited_work);
   const bool is_reply_replicated = all.context().is_reply_replicated;
   all.context().is_reply_replicated = is_reply_replicated || !runs_reads_apart;
@@ -206,7 +206,7 @@ bool execute_transaction(kv::databases& all, std::string_view content, std::stri
       log->set_position(static_cast<std::size_t>(each - commands));
     all.context().is_refused = false;
     execute(all, call->header, call->arguments, !TROUPE_MUTANT(partial_transaction) || each == commands, out,
-            room_beside(at - begin - (is_apart ? 0 : reads.bytes())));
+            budget_beside(at - begin - (is_apart ? 0 : reads.bytes())));
     if (is_apart)
       reads.add(at, out.size() - at);
     has_refusal = has_refusal || all.context().is_refused;
@@ -215,7 +215,7 @@ bool execute_transaction(kv::databases& all, std::string_view content, std::stri
   all.context().is_refused = has_refusal && !has_written;
   all.context().is_reply_replicated = is_reply_replicated;
   all.context().transaction_work = nullptr;
-  reads.fit(out, room_beside(out.size() - begin - reads.bytes()));
+  reads.fit(out, budget_beside(out.size() - begin - reads.bytes()));
   return true;
 }
 

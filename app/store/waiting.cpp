@@ -20,7 +20,7 @@ constexpr std::string_view unblocked_words = "UNBLOCKED client unblocked via CLI
 /// Replaces a reply whose receipt the node has confirmed. No client waits for this error.
 constexpr std::string_view received_reply = "-ERR the reply was received before, and is no longer kept\r\n";
 constexpr std::string_view too_large_words = "ERR the reply would exceed the limit of 48 MiB; nothing was taken";
-constexpr std::string_view no_room_words =
+constexpr std::string_view at_limit_words =
     "BUSY replies of blocking commands exceed 256 MiB at this node; nothing was done, try again later";
 
 template <class Text>
@@ -66,8 +66,8 @@ bool waiting_clients::wait(kv::databases& all, std::string_view content, std::st
   }
   const auto read = call_of(call);
   std::string reply;
-  if (has_no_room(all, who.home, call))
-    reply::append_error(reply, no_room_words);
+  if (is_at_limit(all, who.home, call))
+    reply::append_error(reply, at_limit_words);
   else
     execute(all, read->header, read->arguments, true, reply, kv::max_answer_bytes, true);
   out += reply;
@@ -319,8 +319,8 @@ void waiting_clients::serve_one(kv::databases& all, const client_key& who, const
   std::vector<std::string> undo;
   call present{read->arguments, all, key.first, reply_writer{reply, read->header.resp3, kv::max_answer_bytes}, 0};
   try {
-    if (has_no_room(all, who.first, one.call))
-      call::refuse(no_room_words);
+    if (is_at_limit(all, who.first, one.call))
+      call::refuse(at_limit_words);
     if (all.shared().notes.is_importing() && (one.reads_group || one.wants != kv::kind::stream))
       call::refuse(kv::import_refuses_writes);
     if (!commands::serve_from(present, key.second, undo))
@@ -349,7 +349,7 @@ void waiting_clients::serve_one(kv::databases& all, const client_key& who, const
 }
 
 /// A pop moves its elements into the reply. The other commands copy them, so many clients can multiply one value.
-bool waiting_clients::has_no_room(kv::databases& all, const node_start& home, std::string_view call) const {
+bool waiting_clients::is_at_limit(kv::databases& all, const node_start& home, std::string_view call) const {
   const auto kept = kept_bytes_.find(home);
   return kept != kept_bytes_.end() && kept->second >= most_kept_bytes
       && has_feature(all.context().level, feature::kept_blocking_replies) && !can_be_undone(call);

@@ -112,7 +112,7 @@ private:
   /// Updates the hash. Call when a client is new or its snapshot row has changed.
   void note_change(const client_key& who, client& one);
   void count_kept(const node_start& home, client& one, std::size_t bytes);
-  [[nodiscard]] bool has_no_room(kv::databases& all, const node_start& home, std::string_view call) const;
+  [[nodiscard]] bool is_at_limit(kv::databases& all, const node_start& home, std::string_view call) const;
 
   /// The starts of each node, the current start last. A late entry of an earlier start does nothing.
   std::map<std::uint64_t, std::vector<std::uint64_t>> starts_;

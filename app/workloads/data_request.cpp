@@ -243,20 +243,20 @@ data_command data_draw::query(unsigned group, dice& chance) {
     return {"EXISTS", key_of(group, 0), key_of(group, 1), key_of(group, 2)};
   if (kind < 20)
     return {"MGET", key, key_of(group, chance.below(keys_of_group))};
-  const bool tells_all = chance.chance(60);
+  const bool reports_all = chance.chance(60);
   switch (usual_type(group, which)) {
   case type::string: return {"GET", key};
-  case type::list: return tells_all ? data_command{"LRANGE", key, "0", "-1"} : data_command{"LLEN", key};
+  case type::list: return reports_all ? data_command{"LRANGE", key, "0", "-1"} : data_command{"LLEN", key};
   case type::set:
-    return tells_all        ? data_command{"SMEMBERS", key}
+    return reports_all      ? data_command{"SMEMBERS", key}
         : chance.chance(50) ? data_command{"SCARD", key}
                             : data_command{"SISMEMBER", key, member(chance)};
   case type::sorted_set:
-    return tells_all        ? data_command{"ZRANGE", key, "0", "-1", "WITHSCORES"}
+    return reports_all      ? data_command{"ZRANGE", key, "0", "-1", "WITHSCORES"}
         : chance.chance(50) ? data_command{"ZCARD", key}
                             : data_command{"ZSCORE", key, member(chance)};
   case type::hash:
-    return tells_all        ? data_command{"HGETALL", key}
+    return reports_all      ? data_command{"HGETALL", key}
         : chance.chance(50) ? data_command{"HLEN", key}
                             : data_command{"HGET", key, member(chance)};
   }

@@ -81,14 +81,14 @@ void stage_effects::demand_all() {
   if (!has_agenda_)
     return;
   auto& runtime = world_.runtime();
-  const auto patience = 20 * world_.slowest_timeout();
+  const auto timeout = 20 * world_.slowest_timeout();
   const auto emitted = checker_.emitted();
-  if (!runtime.run_until(runtime.now() + patience, [&] { return checker_.acknowledged() >= emitted; }))
+  if (!runtime.run_until(runtime.now() + timeout, [&] { return checker_.acknowledged() >= emitted; }))
     throw story_failed{"L9: a healed quorum does not deliver effect " + text(checker_.acknowledged() + 1)};
   const auto due = checker_.next_due();
-  if (!due || *due - checker_.last_time() > patience / std::chrono::microseconds{1})
+  if (!due || *due - checker_.last_time() > timeout / std::chrono::microseconds{1})
     return;
-  if (!runtime.run_until(runtime.now() + 2 * patience, [&] { return checker_.next_due() != due; }))
+  if (!runtime.run_until(runtime.now() + 2 * timeout, [&] { return checker_.next_due() != due; }))
     throw story_failed{"L9: a healed quorum does not fire a timer that is due"};
 }
 

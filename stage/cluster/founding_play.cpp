@@ -24,7 +24,7 @@ const std::string cluster_name = "stage";
 constexpr auto turn = milliseconds{20};
 constexpr auto trouble_lasts = milliseconds{4000};
 /// What was said before things were mended must be forgotten first.
-constexpr auto patience = founding::heard_for + milliseconds{3000};
+constexpr auto founding_timeout = founding::heard_for + milliseconds{3000};
 
 struct promise_broken : std::runtime_error {
   using std::runtime_error::runtime_error;
@@ -64,7 +64,7 @@ public:
     try {
       play_trouble();
       mend();
-      pass(patience);
+      pass(founding_timeout);
       if (!is_founded())
         begin_anew();
       else
@@ -331,7 +331,7 @@ private:
       crash(machines_[at]);
       machines_[at].files = new_disk();
     }
-    pass(patience);
+    pass(founding_timeout);
     if (!is_founded())
       throw promise_broken{"all directories were emptied, and the cluster is not founded: " + why_not()};
   }

@@ -163,7 +163,7 @@ bool stage_identities::believes(peer_id from, peer_id to) {
     world_.runtime().judge().fail("I14: node " + text(to) + " believes node " + text(from)
                                   + ", whose disk has forgotten what it promised");
   listener.book[from] = met(listener.book[from], words);
-  hear_late(from, to);
+  receive_late(from, to);
   return true;
 }
 
@@ -217,7 +217,7 @@ void stage_identities::wear_out(peer_id impostor) {
 }
 
 // While a host stands still, both lives of a node may call it, and the earlier one's words may be read last.
-void stage_identities::hear_late(peer_id from, peer_id to) {
+void stage_identities::receive_late(peer_id from, peer_id to) {
   if (!at(from).in_last_life)
     return;
   auto& book = of(to).book;

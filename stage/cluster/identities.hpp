@@ -66,7 +66,7 @@ private:
   void receive_members(peer_id id, const membership& members);
   void refuse(peer_id from, peer_id to, const hello& words, const refusal_notice& notice);
   void wear_out(peer_id impostor);
-  void hear_late(peer_id from, peer_id to);
+  void receive_late(peer_id from, peer_id to);
 
   stage_world& world_;
   std::vector<node_links> nodes_;

@@ -246,8 +246,8 @@ private:
   // L6: whoever lost part of a log is repaired, and has a say again.
   void await_log_repair(const std::set<peer_id>& healed) {
     const auto waits = [&] { return std::ranges::any_of(healed, [&](peer_id id) { return awaits_log_repair(id); }); };
-    const auto patience = runtime_.now() + 20 * slowest_;
-    while (waits() && runtime_.now() < patience)
+    const auto deadline = runtime_.now() + 20 * slowest_;
+    while (waits() && runtime_.now() < deadline)
       runtime_.run_for(slowest_ / 4);
     if (waits())
       fail("L6: a node that lost part of its log is not repaired " + in_ms(20 * slowest_) + " after it was healed");
@@ -281,9 +281,9 @@ private:
       const auto mine = world_.state(id);
       return mine && mine->applied >= goal() && (mine->applied == mine->commit || has_agenda);
     };
-    const auto patience = runtime_.now() + 20 * slowest_;
+    const auto deadline = runtime_.now() + 20 * slowest_;
     // Subscriptions are renewed each second. An even step could meet a new entry every time.
-    while (!std::ranges::all_of(core_, is_there) && runtime_.now() < patience)
+    while (!std::ranges::all_of(core_, is_there) && runtime_.now() < deadline)
       runtime_.run_for(slowest_ * 7 / 11);
     for (const auto id : core_) {
       const auto mine = world_.state(id);

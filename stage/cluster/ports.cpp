@@ -66,11 +66,11 @@ void stage_ports::check(const command& what, const down_notice& notice) {
     fail(", which is not silent");
 }
 
-std::optional<sender_id> stage_ports::find_overdue(const std::set<peer_id>& healed, duration patience) const {
+std::optional<sender_id> stage_ports::find_overdue(const std::set<peer_id>& healed, duration timeout) const {
   for (const auto& [id, silence] : monitors_) {
     const auto& actor = *by_id_.at(id);
     if (healed.contains(id.node) ? !actor.handle || actor.life != world_.life(id.node)
-                                 : !world_.is_alive(id.node) && std::chrono::microseconds{silence} <= patience)
+                                 : !world_.is_alive(id.node) && std::chrono::microseconds{silence} <= timeout)
       return id;
   }
   return std::nullopt;
@@ -85,9 +85,9 @@ void stage_ports::demand_downs(const std::set<peer_id>& healed) {
   for (const auto id : healed)
     world_.clients().ask_once(id);
   runtime.run_for(3 * world_.slowest_timeout());
-  const auto patience = 20 * world_.slowest_timeout();
-  runtime.run_until(runtime.now() + 2 * patience, [&] { return !find_overdue(healed, patience); });
-  if (const auto left = find_overdue(healed, patience))
+  const auto timeout = 20 * world_.slowest_timeout();
+  runtime.run_until(runtime.now() + 2 * timeout, [&] { return !find_overdue(healed, timeout); });
+  if (const auto left = find_overdue(healed, timeout))
     throw story_failed{"L17: a healed quorum keeps the monitor of an actor that is gone from node " + text(left->node)};
 }
 

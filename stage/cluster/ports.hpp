@@ -35,7 +35,7 @@ private:
     std::uint64_t life = 0; ///< Of its node.
   };
 
-  [[nodiscard]] std::optional<sender_id> find_overdue(const std::set<peer_id>& healed, duration patience) const;
+  [[nodiscard]] std::optional<sender_id> find_overdue(const std::set<peer_id>& healed, duration timeout) const;
 
   stage_world& world_;
   std::map<peer_id, node_port_actor> ports_;

@@ -25,15 +25,15 @@ namespace {
 
 /// Notes what it hears, and does what the test says when it hears bytes.
 struct listener final : stream_owner {
-  void hear_connection(stream&) override { heard += "+"; }
+  void on_stream_connection(stream&) override { heard += "+"; }
   void hear_bytes(stream& from, std::string_view bytes) override {
     heard += bytes;
     if (on_bytes)
       on_bytes(from);
   }
-  void hear_sent(stream&, std::size_t bytes) override { sent += bytes; }
-  void hear_end_of_input(stream&) override { heard += "|"; }
-  void hear_end(stream&) override { heard += "!"; }
+  void on_stream_sent(stream&, std::size_t bytes) override { sent += bytes; }
+  void on_stream_end_of_input(stream&) override { heard += "|"; }
+  void on_stream_end(stream&) override { heard += "!"; }
 
   std::string heard;
   std::size_t sent = 0;

@@ -16,11 +16,11 @@ using namespace troupe::testing;
 namespace {
 
 struct counting_owner final : stream_owner {
-  void hear_connection(stream&) override {}
+  void on_stream_connection(stream&) override {}
   void hear_bytes(stream&, std::string_view bytes) override { received += bytes; }
-  void hear_sent(stream&, std::size_t) override {}
-  void hear_end_of_input(stream&) override {}
-  void hear_end(stream&) override { ++ended; }
+  void on_stream_sent(stream&, std::size_t) override {}
+  void on_stream_end_of_input(stream&) override {}
+  void on_stream_end(stream&) override { ++ended; }
 
   std::string received;
   std::size_t ended = 0;

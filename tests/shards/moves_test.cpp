@@ -444,7 +444,7 @@ TEST_CASE("A move needs room only at the nodes that lack its shard, beside the e
     node_report report;
     report.sizes[group_id{1}][0].bytes = 100 * mib;
     report.sizes[group_id{1}][1].bytes = 10 * mib;
-    report.room = room;
+    report.budget = room;
     picture.receive(node, report, {});
     return picture.why_no_memory(map, 0, move);
   };
@@ -486,7 +486,7 @@ TEST_CASE("A move reports the size that it awaits, even if the shard has shrunk 
   map.configuration.wanted = {group_id{2}};
   map.moves[0] = {1, group_id{1}, group_id{2}};
   node_report target;
-  target.room = 1000 * mib;
+  target.budget = 1000 * mib;
   picture.receive(two, target, {});
   const move_driver::facts known{map, picture, std::nullopt};
   move_driver driver{{}, 6};
@@ -527,7 +527,7 @@ TEST_CASE("A move needs the reservations of the limited nodes that get a copy") 
   map.groups[group_id{2}].members = {{two}, {three}};
   const auto mibs_after = [&](peer_id node, std::optional<std::uint64_t> room, std::uint64_t move) {
     node_report own;
-    own.room = room;
+    own.budget = room;
     own.reserved[move] = 50 * mib;
     const auto sent = status_exchange{1}.encode(own, {one}).front();
     picture.receive(node, status_exchange{1}.decode(node, sent.bytes).report.value(), {});
@@ -543,13 +543,13 @@ TEST_CASE("A plan counts on what a cache would evict") {
   router routes{router_options{}};
   cluster_picture picture{one, 2, routes};
   node_report own;
-  own.room = 5 * mib;
+  own.budget = 5 * mib;
   own.evictable = 90 * mib;
   const auto sent = status_exchange{1}.encode(own, {one}).front();
   picture.receive(two, status_exchange{1}.decode(two, sent.bytes).report.value(), {});
   membership roster;
   roster.members[two] = {};
-  CHECK(picture.facts({}, roster).nodes.at(two).room == 95 * mib);
+  CHECK(picture.facts({}, roster).nodes.at(two).budget == 95 * mib);
 }
 
 TEST_CASE("A report carries paces and the last cancellation, also through a relay") {

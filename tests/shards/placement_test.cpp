@@ -147,7 +147,7 @@ TEST_CASE("Growing copies only what the new nodes are to hold") {
 
   placed_cluster full{"-----"};
   for (auto& [id, node] : full.facts.nodes)
-    node.room = 0;
+    node.budget = 0;
   full.add("-");
   REQUIRE(full.change({}) == "");
   CHECK(full.held_by(6) > 100);
@@ -183,7 +183,7 @@ TEST_CASE("A rebalance is refused while it is under way, unless its target has f
   all.finishes_moves = false;
   REQUIRE(all.change({}) == "");
   CHECK(all.change({}).starts_with("a rebalance is under way"));
-  all.node(4).room = 0;
+  all.node(4).budget = 0;
   REQUIRE(all.change({}) == "");
   CHECK(all.map().configuration.wanted == all.map().owners);
 }
@@ -192,7 +192,7 @@ TEST_CASE("A new disk gets the shards of its old one, though all other nodes are
   placed_cluster all{"-----"};
   const auto held = all.held_by(1);
   for (std::uint64_t id = 2; id <= 5; ++id)
-    all.node(id).room = 0;
+    all.node(id).budget = 0;
   all.node(1).disk.since = all.roster.members.at(peer_id{1}).since = all.roster.version = 7;
   all.pass(1);
   CHECK(all.moved == held);
@@ -256,7 +256,7 @@ TEST_CASE("A rebalance leaves out a repaired node, which still gets shards when 
 
 TEST_CASE("A rebalance is refused while a repair has found no room for some shards") {
   placed_cluster all{"abcabc"};
-  all.node(3).room = 10'000;
+  all.node(3).budget = 10'000;
   all.node(6).is_connected = all.finishes_moves = false;
   all.pass(61);
   CHECK(all.change({}).starts_with("node 6 is not connected, and not all its shards were repaired"));
@@ -319,11 +319,11 @@ TEST_CASE("No repair begins if it is off, if several zones are silent, or if a z
 TEST_CASE("A repair splits a group among the nodes with room, and plans anew if one fills up") {
   placed_cluster all{"---"};
   all.add("---");
-  all.node(4).room = all.node(5).room = all.node(6).room = 130'000;
+  all.node(4).budget = all.node(5).budget = all.node(6).budget = 130'000;
   all.node(3).is_connected = all.finishes_moves = false;
   all.pass(61);
   REQUIRE(all.map().shards_to_move() == 256);
-  all.node(4).room = 0;
+  all.node(4).budget = 0;
   all.finishes_moves = true;
   all.pass(1);
   CHECK(all.blocked == "");
@@ -343,11 +343,11 @@ TEST_CASE("A new disk may pass its limit for the shards of its old one, if they 
     node_report report;
     for (shard_id shard = 0; shard < 256; ++shard)
       report.sizes[all.map().owners[shard]][shard].bytes = 1 << 20;
-    report.room = 0;
+    report.budget = 0;
     report.is_full = true;
     picture.receive(peer_id{2}, report, {});
     picture.receive(peer_id{3}, report, {});
-    report.room = room_in_mib << 20;
+    report.budget = room_in_mib << 20;
     report.is_full = false;
     picture.receive(peer_id{1}, report, {});
     return plan_successors(all.map(), picture.facts(all.map(), all.roster), {group_member{peer_id{1}}});
@@ -370,7 +370,7 @@ TEST_CASE("A repair finds a placement if one fits") {
     placed_cluster all{std::string(5 + chance.below(4), '-')};
     const group_member lost{peer_id{1 + chance.below(all.last_node)}};
     for (auto& [id, node] : all.facts.nodes)
-      node.room = 1;
+      node.budget = 1;
     for (const auto& [id, group] : all.map().groups) {
       const auto has_member = [&members = group.members](std::uint64_t node) {
         return std::ranges::count(members, peer_id{node}, &group_member::id) > 0;
@@ -379,7 +379,7 @@ TEST_CASE("A repair finds a placement if one fits") {
       for (auto left = has_member(to) ? std::ranges::count(all.map().owners, id) : 0; left > 0; --left) {
         while (has_member(to) || chance.chance(3))
           to = 1 + chance.below(all.last_node);
-        all.node(to).room += 1000;
+        all.node(to).budget += 1000;
       }
     }
     CHECK(plan_successors(all.map(), all.facts, {lost}).unplaced == 0);
@@ -397,7 +397,7 @@ TEST_CASE("A repair moves healthy shards to make room, and none if that does not
     for (int second = 0; second < 90; ++second) {
       for (const auto& [id, shards] : most) {
         REQUIRE(all.held_by(id) <= shards);
-        all.node(id).room = 1 + 1000 * static_cast<std::uint64_t>(shards - all.held_by(id));
+        all.node(id).budget = 1 + 1000 * static_cast<std::uint64_t>(shards - all.held_by(id));
       }
       all.pass(1);
     }
@@ -419,9 +419,9 @@ TEST_CASE("The largest cluster is planned like a small one") {
   CHECK(all.most_in_a_zone() == 1);
   CHECK(all.gap() < 3000);
   for (auto& [id, node] : all.facts.nodes)
-    node.room = 5000;
+    node.budget = 5000;
   CHECK(all.change(drain_of(3)).find("find no connected nodes with room") != std::string::npos);
-  all.node(32).room = 100'000;
+  all.node(32).budget = 100'000;
   REQUIRE(all.change(drain_of(3)) == "");
   CHECK(all.held_by(3) == 0);
 }

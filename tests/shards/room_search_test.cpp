@@ -109,7 +109,7 @@ struct tight_cluster {
 
   void ask_placer() {
     for (std::size_t node = 0; node < zones.size(); ++node)
-      facts.nodes.at(peer_id{node + 1}).room = limits[node] - std::min(limits[node], used(held, node));
+      facts.nodes.at(peer_id{node + 1}).budget = limits[node] - std::min(limits[node], used(held, node));
     const auto before = root.map();
     const level_state levels{feature::shard_plans, {feature::shard_plans, feature::shard_plans}};
     const auto out = leader.step(before, roster, facts, levels, now += std::chrono::seconds{1});

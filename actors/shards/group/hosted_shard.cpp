@@ -270,7 +270,7 @@ void hosted_shard::replay(std::string_view bytes) {
     const auto content = in.bytes();
     if (!in.sound())
       break;
-    if (time == shard_export::set_back_mark)
+    if (time == shard_export::set_back_tag)
       static_cast<void>(set_time_back(number_reader{content}.next<std::int64_t>()));
     else if (time < 0 && time != shard_export::with_account)
       raise_level(decode_level(content).value_or(0));

@@ -74,7 +74,7 @@ void shard_export::record_level(versioned_level level) {
 void shard_export::record_set_back(std::int64_t time) {
   std::string content;
   put_numbers(content, time);
-  record(set_back_mark, content, {});
+  record(set_back_tag, content, {});
 }
 
 void shard_export::read(std::uint64_t number, move_report& out) {

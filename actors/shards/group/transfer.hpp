@@ -22,7 +22,7 @@ namespace troupe::sharding {
 /// So does a call of `hosted_shard::set_time_back`, with the time -2 and its argument.
 class shard_export {
 public:
-  static constexpr std::int64_t set_back_mark = -2;
+  static constexpr std::int64_t set_back_tag = -2;
 
   shard_export(std::shared_ptr<state_machine> machine, std::uint64_t count, std::int64_t time, std::size_t part_bytes,
                versioned_level level = feature::shards);

@@ -44,7 +44,7 @@ public:
         disks_.push_back(node.disk);
     for (std::size_t node = 0; node < disks_.size(); ++node) {
       constexpr std::uint64_t unlimited = std::uint64_t{1} << 58; // Sums of it do not overflow.
-      start_.room.at(node) = std::min(facts.nodes.at(disks_[node].id).room, unlimited);
+      start_.budget.at(node) = std::min(facts.nodes.at(disks_[node].id).budget, unlimited);
       connected_ |= facts.is_connected(disks_[node]) ? bits_of({disks_[node]}) : 0;
       for (const auto& other : disks_)
         zones_.at(node) |= share_zone(facts.zones, disks_[node].id, other.id) ? bits_of({other}) : 0;
@@ -77,7 +77,7 @@ private:
 
   struct placement {
     std::vector<node_bits> members; ///< Without the leaving ones.
-    std::array<std::uint64_t, most_members> room = {};
+    std::array<std::uint64_t, most_members> budget = {};
     std::uint64_t hash = 0; ///< Of `members`.
   };
 
@@ -133,7 +133,7 @@ private:
     return std::popcount(members) < shards_[shard].copies;
   }
 
-  /// Returns the nodes that may become a further member, whatever their room.
+  /// Returns the nodes that may become a further member, whatever their budget.
   [[nodiscard]] node_bits candidates(std::size_t shard, node_bits members) const {
     const auto limit = shards_[shard].zone_limit;
     auto nodes = limit > 0 ? connected_ & ~members : 0;
@@ -146,7 +146,7 @@ private:
   [[nodiscard]] node_bits with_room(const placement& at, std::size_t shard, node_bits nodes) const {
     const auto need = memory_for_move(shards_[shard].bytes);
     for (auto left = nodes; left != 0; left = without_lowest(left))
-      if (const auto node = std::countr_zero(left); at.room[node] <= need)
+      if (const auto node = std::countr_zero(left); at.budget[node] <= need)
         nodes &= ~bit_of(node);
     return nodes;
   }
@@ -156,7 +156,7 @@ private:
     for (auto left = from ^ next.to; left != 0; left = without_lowest(left)) {
       const auto node = std::countr_zero(left);
       const auto bytes = shards_[next.shard].bytes;
-      at.room[node] = (from & bit_of(node)) != 0 ? at.room[node] + bytes : at.room[node] - bytes;
+      at.budget[node] = (from & bit_of(node)) != 0 ? at.budget[node] + bytes : at.budget[node] - bytes;
       auto mixed = (next.shard * most_members + node + 1) * 0x9e3779b97f4a7c15;
       mixed = (mixed ^ (mixed >> 32)) * 0xd6e8feb86659fd93;
       at.hash ^= mixed ^ (mixed >> 32);
@@ -193,7 +193,7 @@ private:
 
   // -- the greedy rule -----------------------------------------------------------------------------------------------
 
-  /// Restores the largest shard that fits. Otherwise it frees room at the node that lacks the least for some shard.
+  /// Restores the largest shard that fits. Otherwise it frees budget at the node that lacks the least for some shard.
   [[nodiscard]] std::optional<move> next_move(const placement& at) {
     std::array<std::uint64_t, most_members> lacks = {};
     for (std::size_t shard = 0; shard < shards_.size(); ++shard) {
@@ -208,7 +208,7 @@ private:
       }
       const auto need = memory_for_move(shards_[shard].bytes) + 1;
       for (auto left = candidates(shard, members); left != 0; left = without_lowest(left))
-        lacks[std::countr_zero(left)] = need - at.room[std::countr_zero(left)]; // The smallest shard comes last.
+        lacks[std::countr_zero(left)] = need - at.budget[std::countr_zero(left)]; // The smallest shard comes last.
     }
     std::set<std::pair<std::uint64_t, int>> nodes;
     for (int node = 0; node < std::ssize(disks_); ++node)
@@ -217,16 +217,16 @@ private:
     node_bits tried = 0;
     for (const auto& [lack, node] : nodes) {
       tried |= bit_of(node);
-      if (const auto found = free_room(at, bit_of(node), tried, lack))
+      if (const auto found = free_capacity(at, bit_of(node), tried, lack))
         return found;
     }
     return std::nullopt;
   }
 
   /// Returns a move from one of `sources` to a node that is not `reached`: of the smallest shard that frees `lack`, or
-  /// else of the largest. If no target has room, it frees room at the targets in turn.
-  [[nodiscard]] std::optional<move> free_room(const placement& at, node_bits sources, node_bits reached,
-                                              std::uint64_t lack) {
+  /// else of the largest. If no target has budget, it frees budget at the targets in turn.
+  [[nodiscard]] std::optional<move> free_capacity(const placement& at, node_bits sources, node_bits reached,
+                                                  std::uint64_t lack) {
     if (sources == 0 || !spend_pass())
       return std::nullopt;
     std::optional<move> found;
@@ -243,7 +243,7 @@ private:
           found = move{shard, others | bit_of(std::countr_zero(fitting))};
       }
     }
-    return found ? found : free_room(at, targets, reached | targets, lack);
+    return found ? found : free_capacity(at, targets, reached | targets, lack);
   }
 
   /// Follows the rule after `moves`, until it ends or comes to a placement in `followed_`.
@@ -270,7 +270,7 @@ private:
 
   // -- the search ----------------------------------------------------------------------------------------------------
 
-  /// Returns false if the missing copies exceed all room that chains of moves can reach, or if one has no candidate.
+  /// Returns false if the missing copies exceed all budget that chains of moves can reach, or if one has no candidate.
   [[nodiscard]] bool may_fit() const {
     node_bits reached = 0;
     std::uint64_t need = 0;
@@ -287,10 +287,10 @@ private:
         for (auto left = start_.members[shard] & before; left != 0 && shards_[shard].may_move;
              left = without_lowest(left))
           reached |= candidates(shard, start_.members[shard] & ~bit_of(std::countr_zero(left)));
-    std::uint64_t room = 0;
+    std::uint64_t budget = 0;
     for (; reached != 0; reached = without_lowest(reached))
-      room += start_.room[std::countr_zero(reached)];
-    return need < room;
+      budget += start_.budget[std::countr_zero(reached)];
+    return need < budget;
   }
 
   /// Replaces `best` if it finds a way for all shards.
@@ -318,7 +318,7 @@ private:
   /// Returns the moves of `whole` that need no other one. Those after a skipped move count only if they shorten the
   /// way.
   [[nodiscard]] std::vector<move> first_moves(const way& whole) {
-    auto at = start_; // A shard that leaves frees no room, since it may move last.
+    auto at = start_; // A shard that leaves frees no budget, since it may move last.
     std::vector<move> moves;
     std::set<std::size_t> moved;
     std::size_t in_order = 0;
@@ -327,7 +327,7 @@ private:
       if (!moved.insert(each.shard).second || with_room(at, each.shard, added) != added)
         continue;
       for (auto left = added; left != 0; left = without_lowest(left))
-        at.room[std::countr_zero(left)] -= memory_for_move(shards_[each.shard].bytes);
+        at.budget[std::countr_zero(left)] -= memory_for_move(shards_[each.shard].bytes);
       in_order += &each == &whole.moves[in_order] ? 1 : 0;
       moves.push_back(each);
     }

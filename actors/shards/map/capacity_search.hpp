@@ -1,5 +1,5 @@
 /// \file
-/// Searches for moves of any shards after which all have their copies. It serves where `plan_successors` lacks room.
+/// Searches for moves of any shards after which all have their copies. It serves where `plan_successors` lacks budget.
 #pragma once
 
 #include "actors/shards/map/planner.hpp"
@@ -21,14 +21,14 @@ struct capacity_plan {
 /// A step looks at one shard in one placement.
 inline constexpr std::uint64_t most_search_steps = 500'000;
 
-/// Call it again when the moves have ended, and the nodes have reported their room. It then comes closer each time.
-/// No move passes a node's room, or the zones' limit of `plan_successors`. A pinned shard only gets its missing copies.
-/// The map must have no shard to move.
+/// Call it again when the moves have ended, and the nodes have reported their budget. It then comes closer each time.
+/// No move passes a node's budget, or the zones' limit of `plan_successors`. A pinned shard only gets its missing
+/// copies. The map must have no shard to move.
 [[nodiscard]] capacity_plan plan_capacity(const shard_map& map, const cluster_facts& facts,
                                           const std::set<group_member>& leaving,
                                           std::uint64_t steps = most_search_steps);
 
-/// Leaves each shard with its owner whose move was cancelled, and still lacks room. Else no search could begin.
+/// Leaves each shard with its owner whose move was cancelled, and still lacks budget. Else no search could begin.
 [[nodiscard]] shard_plan plan_without_blocked_moves(const shard_map& map, const cluster_facts& facts);
 
 } // namespace troupe::sharding

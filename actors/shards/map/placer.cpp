@@ -183,7 +183,8 @@ placer::output placer::rereplicate(const shard_map& map, const cluster_facts& fa
   return out;
 }
 
-// While all shards can fit, the search alone moves them. A successor could take room that the search needs on its way.
+// While all shards can fit, the search alone moves them. A successor could take budget that the search needs on its
+// way.
 shard_plan placer::make_room(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving,
                              shard_plan successors) {
   std::optional<shard_plan> searched;
@@ -195,7 +196,7 @@ shard_plan placer::make_room(const shard_map& map, const cluster_facts& facts, c
     verdict_ = found.verdict;
   }
   auto plan = searched ? std::move(*searched) : plan_without_blocked_moves(map, facts);
-  // A move that fails for another reason than room may fail forever, and no search runs while it is wanted.
+  // A move that fails for another reason than budget may fail forever, and no search runs while it is wanted.
   const auto is_retried = [&](shard_id shard) { return map.configuration.wanted[shard] != map.owners[shard]; };
   if (verdict_ == capacity_verdict::fits && std::ranges::any_of(facts.cancelled, is_retried)
       && !changes_placement(plan, map))

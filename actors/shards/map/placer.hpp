@@ -60,7 +60,7 @@ private:
   [[nodiscard]] static output ring_of(const std::set<peer_id>& nodes, const shard_map& map, const membership& roster,
                                       std::uint32_t replicas);
   [[nodiscard]] output rereplicate(const shard_map& map, const cluster_facts& facts);
-  /// Returns the plan to log instead of `successors`, which has found no room for some shards.
+  /// Returns the plan to log instead of `successors`, which has found no budget for some shards.
   [[nodiscard]] shard_plan make_room(const shard_map& map, const cluster_facts& facts,
                                      const std::set<group_member>& leaving, shard_plan successors);
   [[nodiscard]] output take_back(const shard_map& map, const cluster_facts& facts) const;
@@ -71,7 +71,7 @@ private:
   std::map<group_id, instant> empty_since_; ///< Of replaced groups.
   std::optional<instant> unfounded_since_;
   instant search_due_{};
-  std::set<group_member> searched_for_; ///< The leaving members of the last search for room, while room is short.
+  std::set<group_member> searched_for_; ///< The leaving members of the last search for budget, while budget is short.
   capacity_verdict verdict_ = capacity_verdict::unknown; ///< Of that search.
   instant now_{};
 };

@@ -99,7 +99,7 @@ bool plan_draft::has_room(const group_member& member, shard_id shard) const {
     bytes += found->second.bytes;
     largest = std::max(largest, *found->second.sizes.rbegin());
   }
-  return bytes - largest + memory_for_move(largest) < node.room;
+  return bytes - largest + memory_for_move(largest) < node.budget;
 }
 
 bool plan_draft::fits(shard_id shard, std::size_t group) const {

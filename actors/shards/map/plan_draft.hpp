@@ -33,10 +33,10 @@ public:
   /// Returns the members of the shard's present owner.
   [[nodiscard]] const member_list& holders(shard_id shard) const;
   [[nodiscard]] bool holds(const group_member& member, shard_id shard) const;
-  /// Returns whether the member holds the shard, or has room for it beside all that is assigned to it.
-  /// The largest of those may arrive last. A shard that leaves frees no room, since it may move later still.
+  /// Returns whether the member holds the shard, or has budget for it beside all that is assigned to it.
+  /// The largest of those may arrive last. A shard that leaves frees no budget, since it may move later still.
   [[nodiscard]] bool has_room(const group_member& member, shard_id shard) const;
-  /// Returns whether all members of the group have room for the shard.
+  /// Returns whether all members of the group have budget for the shard.
   [[nodiscard]] bool fits(shard_id shard, std::size_t group) const;
 
   /// Returns the plan with the groups that have shards, and those in `kept`.

@@ -126,7 +126,8 @@ private:
       const auto to = std::get<2>(swap).id;
       const auto& all = present_.groups(); // The oldest is first.
       const std::ptrdiff_t age = undoes_rereplication_ ? all.end() - std::ranges::find(all, members) : 0;
-      return rank_if(facts_.nodes.at(to).room > 0 && may_join(facts_.zones, without_member(members, from), to, limit_),
+      return rank_if(facts_.nodes.at(to).budget > 0
+                         && may_join(facts_.zones, without_member(members, from), to, limit_),
                      std::ranges::count(all, members), counts.at(to) - counts.at(from.id), age);
     });
     if (best)
@@ -161,7 +162,7 @@ public:
   shard_balancer(plan_draft& draft, std::vector<std::size_t> targets, std::set<shard_id> pinned)
       : draft_{draft}, targets_{std::move(targets)}, pinned_{std::move(pinned)} {}
 
-  /// Moves the shards of a replaced group to targets with room. The others stay.
+  /// Moves the shards of a replaced group to targets with budget. The others stay.
   void empty_group(std::size_t group) {
     for (const auto shard : draft_.shards_of(group)) {
       const auto rank_of = [&](std::size_t to) {
@@ -246,7 +247,7 @@ private:
 
 // -- successors ------------------------------------------------------------------------------------------------------
 
-/// Gives shards their successors. If a shard finds no room, earlier ones give way, as along an augmenting path.
+/// Gives shards their successors. If a shard finds no budget, earlier ones give way, as along an augmenting path.
 class successor_finder {
 public:
   successor_finder(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving)
@@ -314,7 +315,7 @@ private:
     return true;
   }
 
-  // A node's new disk comes first. One substitute takes all it has room for, since each further one needs a group.
+  // A node's new disk comes first. One substitute takes all it has budget for, since each further one needs a group.
   [[nodiscard]] std::optional<group_member> substitute_for(peer_id lost, shard_id shard, std::size_t group,
                                                            const member_list& chosen) {
     const auto limit = std::max(zone_limit_, most_in_one_zone(facts_.zones, draft_.groups()[group]));

@@ -13,8 +13,8 @@ struct cluster_facts {
   struct node {
     group_member disk;
     bool is_connected = true;
-    std::uint64_t room = std::numeric_limits<std::uint64_t>::max(); ///< The bytes that it can still take.
-    bool inherits = false; ///< It is a new disk, and takes the shards of its old one whatever its `room`.
+    std::uint64_t budget = std::numeric_limits<std::uint64_t>::max(); ///< The bytes that it can still take.
+    bool inherits = false; ///< It is a new disk, and takes the shards of its old one whatever its `budget`.
   };
 
   std::map<peer_id, node> nodes; ///< Those that may hold shards.
@@ -29,7 +29,7 @@ struct cluster_facts {
 /// A node may pass its memory limit by more than twice this.
 inline constexpr std::uint64_t spare_memory = std::uint64_t{32} << 20;
 
-/// Returns the room that a node needs while a shard of that size arrives.
+/// Returns the budget that a node needs while a shard of that size arrives.
 [[nodiscard]] std::uint64_t memory_for_move(std::uint64_t bytes);
 
 /// A node without a zone is a zone of its own.
@@ -41,7 +41,7 @@ inline constexpr std::uint64_t spare_memory = std::uint64_t{32} << 20;
 
 struct planned {
   shard_plan plan;
-  std::size_t unplaced = 0; ///< The shards that had to move, and found no nodes with room in the right zones.
+  std::size_t unplaced = 0; ///< The shards that had to move, and found no nodes with budget in the right zones.
 };
 
 /// Gives each node a group to lead, and evens out the groups' bytes. It keeps as many groups and shards as it can.

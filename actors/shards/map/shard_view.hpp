@@ -143,13 +143,13 @@ struct transfer_order {
 inline constexpr std::uint64_t most_unreserved_bytes = std::uint64_t{16} << 20;
 
 /// The node's program reports its free memory. No shard moves to a group with a full member.
-struct room_changed {
+struct budget_changed {
   bool is_full = false;
-  std::optional<std::uint64_t> room = {}; ///< The bytes that the node can still take. Nothing: it has no limit.
-  std::uint64_t evictable = 0;            ///< The bytes that it would evict for shards that arrive one by one.
-  /// By the number of an open move to this node: the size of a shard for which no client's write can take the room.
+  std::optional<std::uint64_t> budget = {}; ///< The bytes that the node can still take. Nothing: it has no limit.
+  std::uint64_t evictable = 0;              ///< The bytes that it would evict for shards that arrive one by one.
+  /// By the number of an open move to this node: the size of a shard for which no client's write can take the budget.
   std::map<std::uint64_t, std::uint64_t> reserved = {};
-  friend bool operator==(const room_changed&, const room_changed&) = default;
+  friend bool operator==(const budget_changed&, const budget_changed&) = default;
 };
 
 } // namespace troupe::sharding

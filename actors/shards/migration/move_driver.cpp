@@ -9,7 +9,7 @@ namespace troupe::sharding {
 
 namespace {
 
-constexpr auto pause_for_room = std::chrono::seconds{3};
+constexpr auto pause_for_memory = std::chrono::seconds{3};
 /// The source's leader usually completes a move within this time, and its followers then send nothing.
 constexpr duration pause_for_leader = std::chrono::milliseconds{100};
 
@@ -21,7 +21,7 @@ void move_driver::run(shard_id shard, const auto& event, const facts& known) {
   auto& running = movers_.at(shard);
   const auto pace = running.core.pace();
   const auto awaited = running.core.awaited_bytes();
-  running.core.set_free_memory(known.room);
+  running.core.set_free_memory(known.budget);
   running.core.set_reserved(known.picture.reserved_for(known.map, running.core.move()));
   auto [next, log, why_cancelled] = running.core.step(event, now_);
   out_.needs_report = out_.needs_report || pace != running.core.pace() || awaited < running.core.awaited_bytes()
@@ -70,9 +70,9 @@ void move_driver::match_movers(const facts& known) {
     if (map.configuration.wanted[shard] != move.to)
       run(shard, mover::called_off{"the shard is no longer wanted there"}, known);
     else if (move.from != no_group && known.picture.is_full(map, move.to, move.from))
-      run(shard, mover::called_off{"the target has a member whose memory or disk is full", pause_for_room}, known);
+      run(shard, mover::called_off{"the target has a member whose memory or disk is full", pause_for_memory}, known);
     else if (const auto why = is_new ? known.picture.why_no_memory(map, shard, move) : ""; !why.empty())
-      run(shard, mover::called_off{why, pause_for_room}, known);
+      run(shard, mover::called_off{why, pause_for_memory}, known);
     run(shard, mover::tick{}, known);
   }
 }

@@ -14,7 +14,7 @@ public:
   struct facts {
     const shard_map& map;
     const cluster_picture& picture;
-    std::optional<std::uint64_t> room; ///< See `mover::set_free_memory`.
+    std::optional<std::uint64_t> budget; ///< See `mover::set_free_memory`.
   };
   struct output {
     /// A tag's `client` is the shard. Nobody awaits the answer if its `sequence` is 0.

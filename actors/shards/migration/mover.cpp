@@ -195,7 +195,7 @@ void mover::receive_from_target(const move_report& report) {
 // Only a built copy accepts the first part with commands. So writes pause only for the replay of the backlog.
 void mover::go_on_copying() {
   auto& progress = progress_.value();
-  progress.note_part(last_part_, last_part_bytes_, backlog_bytes_, room_, now_);
+  progress.note_part(last_part_, last_part_bytes_, backlog_bytes_, budget_, now_);
   const bool has_caught_up = (last_part_ == part_kind::commands || TROUPE_MUTANT(freezes_before_copy))
       && backlog_bytes_ < limits_.short_backlog_bytes;
   if (is_drained_) {

@@ -66,7 +66,7 @@ public:
   }
 
   /// Sets this node's free memory, which bounds the backlog. Nothing: the node has no limit.
-  void set_free_memory(std::optional<std::uint64_t> room) { room_ = room; }
+  void set_free_memory(std::optional<std::uint64_t> budget) { budget_ = budget; }
   /// Sets the shard size that the target's new nodes have reserved memory for. Nothing: they need no reservation.
   void set_reserved(std::optional<std::uint64_t> bytes) { reserved_ = bytes; }
 
@@ -124,7 +124,7 @@ private:
   std::uint64_t backlog_bytes_ = 0;
   std::uint64_t last_part_bytes_ = 0;
   std::uint64_t awaited_bytes_ = 0;
-  std::optional<std::uint64_t> room_;
+  std::optional<std::uint64_t> budget_;
   std::optional<std::uint64_t> reserved_;
   std::optional<instant> unreserved_since_; ///< Set while the next part waits for a reservation.
   std::optional<pace_control> progress_;    ///< From `began_` on.

@@ -132,7 +132,7 @@ bool cluster_picture::inherits(const shard_map& map, const group_member& disk) c
     if (std::ranges::any_of(group.members, is_old_disk))
       groups.insert(id);
   const auto* report = report_of(disk.id);
-  if (groups.empty() || report == nullptr || !report->room || report->is_disk_full)
+  if (groups.empty() || report == nullptr || !report->budget || report->is_disk_full)
     return false;
   std::uint64_t bytes = 0;
   std::uint64_t largest = 0;
@@ -141,11 +141,11 @@ bool cluster_picture::inherits(const shard_map& map, const group_member& disk) c
       bytes += size.bytes;
       largest = std::max(largest, size.bytes);
     }
-  return bytes - largest + memory_for_move(largest) <= *report->room + 2 * spare_memory;
+  return bytes - largest + memory_for_move(largest) <= *report->budget + 2 * spare_memory;
 }
 
 // A member of the source shares its copy.
-bool cluster_picture::needs_room(const shard_map& map, const group_member& node, group_id source) const {
+bool cluster_picture::needs_memory(const shard_map& map, const group_member& node, group_id source) const {
   const auto found = map.groups.find(source);
   if (found == map.groups.end())
     return true;
@@ -156,7 +156,7 @@ bool cluster_picture::needs_room(const shard_map& map, const group_member& node,
 bool cluster_picture::is_full(const shard_map& map, group_id to, group_id from) const {
   return std::ranges::any_of(map.groups.at(to).members, [&](const group_member& each) {
     const auto* report = report_of(each.id);
-    return report != nullptr && (report->is_disk_full || (report->is_full && needs_room(map, each, from)));
+    return report != nullptr && (report->is_disk_full || (report->is_full && needs_memory(map, each, from)));
   });
 }
 
@@ -165,19 +165,19 @@ std::string cluster_picture::why_no_memory(const shard_map& map, shard_id shard,
   const auto need_of = [&](const group_member& node, shard_id which, const shard_move& by) -> std::uint64_t {
     const bool receives = map.groups.contains(by.to) && std::ranges::count(map.groups.at(by.to).members, node) > 0;
     const auto bytes =
-        receives && sizes_.contains(which) && needs_room(map, node, by.from) ? sizes_.at(which).bytes : 0;
+        receives && sizes_.contains(which) && needs_memory(map, node, by.from) ? sizes_.at(which).bytes : 0;
     return memory_for_move(bytes);
   };
   for (const auto& node : map.groups.at(move.to).members) {
     const auto* report = report_of(node.id);
     auto need = need_of(node, shard, move);
-    if (need == 0 || report == nullptr || !report->room)
+    if (need == 0 || report == nullptr || !report->budget)
       continue;
     for (const auto& [other, earlier] : map.moves)
       need += earlier.number < move.number ? need_of(node, other, earlier) : 0;
-    if (need > *report->room + std::min(report->evictable, spare_memory))
+    if (need > *report->budget + std::min(report->evictable, spare_memory))
       return "node " + text(node.id) + " needs " + text((need >> 20) + 1) + " MiB of memory for the move, and has "
-          + text(*report->room >> 20) + "; raise its --max-memory, or choose another group";
+          + text(*report->budget >> 20) + "; raise its --max-memory, or choose another group";
   }
   return {};
 }
@@ -185,7 +185,7 @@ std::string cluster_picture::why_no_memory(const shard_map& map, shard_id shard,
 std::optional<std::uint64_t> cluster_picture::reserved_for(const shard_map& map, const shard_move& move) const {
   std::optional<std::uint64_t> least;
   for (const auto& [id, node] : connected_) {
-    if (!node.room || !gets_copy(map, move, id))
+    if (!node.budget || !gets_copy(map, move, id))
       continue;
     const std::uint64_t bytes = node.reserved.contains(move.number) ? node.reserved.at(move.number) : 0;
     least = std::min(least.value_or(bytes), bytes);
@@ -207,9 +207,9 @@ cluster_facts cluster_picture::facts(const shard_map& map, const membership& ros
     own = {{id, member.since}, report != nullptr};
     own.inherits = inherits(map, own.disk);
     if (report != nullptr && (report->is_full || report->is_disk_full))
-      own.room = 0;
-    else if (report != nullptr && report->room)
-      own.room = *report->room + report->evictable;
+      own.budget = 0;
+    else if (report != nullptr && report->budget)
+      own.budget = *report->budget + report->evictable;
   }
   known.bytes.resize(shards_);
   for (const auto& [shard, size] : sizes_)

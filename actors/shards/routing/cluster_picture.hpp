@@ -38,7 +38,7 @@ public:
   [[nodiscard]] const node_report* report_of(peer_id node) const;
   /// Returns each shard's last reported size. It stays while its group is down. A shard is missing until one arrives.
   [[nodiscard]] const shard_sizes& sizes() const { return sizes_; }
-  /// Returns whether a member of `to` has a full disk, or has full memory and needs room for a shard of `from`.
+  /// Returns whether a member of `to` has a full disk, or has full memory and needs budget for a shard of `from`.
   [[nodiscard]] bool is_full(const shard_map& map, group_id to, group_id from = no_group) const;
   /// Returns which node lacks the memory to receive the shard, beside the earlier open moves; empty if none does.
   [[nodiscard]] std::string why_no_memory(const shard_map& map, shard_id shard, const shard_move& move) const;
@@ -64,7 +64,7 @@ private:
   [[nodiscard]] const node_report::led_group* leaders_report(group_id group) const;
   /// Returns whether `disk` has replaced one whose shards it can all take, within the margin of its memory limit.
   [[nodiscard]] bool inherits(const shard_map& map, const group_member& disk) const;
-  [[nodiscard]] bool needs_room(const shard_map& map, const group_member& node, group_id source) const;
+  [[nodiscard]] bool needs_memory(const shard_map& map, const group_member& node, group_id source) const;
   void describe_service(shard_view& view) const;
   void note_sizes(const node_report& report);
 

@@ -8,7 +8,7 @@ namespace troupe::sharding {
 
 // No part shows the backlog while the copy is built, so a growing one gets its pace before that.
 void pace_control::note_part(part_kind kind, std::uint64_t bytes, std::uint64_t backlog_bytes,
-                             std::optional<std::uint64_t> room, instant now) {
+                             std::optional<std::uint64_t> budget, instant now) {
   constexpr auto window_span = std::chrono::milliseconds{250};
   moved_bytes_ += bytes;
   const mark present{now, backlog_bytes, moved_bytes_};
@@ -20,7 +20,7 @@ void pace_control::note_part(part_kind kind, std::uint64_t bytes, std::uint64_t 
     shortest_ = present;
   if (now - window_.at < window_span)
     return;
-  adjust(kind, present, room && backlog_bytes > std::max(*room, long_backlog_bytes_ / 4));
+  adjust(kind, present, budget && backlog_bytes > std::max(*budget, long_backlog_bytes_ / 4));
   window_ = present;
 }
 

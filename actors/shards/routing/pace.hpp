@@ -17,14 +17,14 @@ using shard_paces = std::map<shard_id, std::uint64_t>;
 /// Derives the pace of one move from its backlog: the recorded commands that no part has yet.
 ///
 /// While the view travels, a long backlog may grow by a quarter of what is moved. Afterwards it must shrink by half of
-/// what is moved. It must not grow at all once it exceeds the node's room. Each 250 ms that miss this halve the pace.
+/// what is moved. It must not grow at all once it exceeds the node's budget. Each 250 ms that miss this halve the pace.
 class pace_control {
 public:
   pace_control(std::uint64_t long_backlog_bytes, instant began)
       : long_backlog_bytes_{long_backlog_bytes}, began_{began}, window_{began} {}
 
-  /// The target has accepted a part. `room` is the memory that this node has left; nothing if it has no limit.
-  void note_part(part_kind kind, std::uint64_t bytes, std::uint64_t backlog_bytes, std::optional<std::uint64_t> room,
+  /// The target has accepted a part. `budget` is the memory that this node has left; nothing if it has no limit.
+  void note_part(part_kind kind, std::uint64_t bytes, std::uint64_t backlog_bytes, std::optional<std::uint64_t> budget,
                  instant now);
 
   /// Returns the bytes per second for each node; 0 if writers are not slowed.

@@ -15,7 +15,7 @@ enum class report_field : std::uint64_t {
   figures = 1,
   sizes = 2,
   zone = 10,
-  room = 11,
+  budget = 11,
   reserved = 12,
   senders = 30,
   unready = 31,
@@ -40,9 +40,9 @@ void put_report_fields(std::string& body, const node_report& own) {
       put_numbers(out, group, each.term, each.leader, each.commit, each.applied, each.leader_changes, each.commit_count,
                   each.commit_sum_us, each.load.commands, each.load.queries, each.lag);
   });
-  put_report_field(body, report_field::room, [&](std::string& out) {
-    if (own.room)
-      put_numbers(out, *own.room, own.evictable);
+  put_report_field(body, report_field::budget, [&](std::string& out) {
+    if (own.budget)
+      put_numbers(out, *own.budget, own.evictable);
   });
   put_report_field(body, report_field::reserved, [&](std::string& out) {
     for (const auto& [move, bytes] : own.reserved)
@@ -90,8 +90,8 @@ void take_report_field(report_field tag, number_reader& in, node_report& report)
               each.commit_sum_us, each.load.commands, each.load.queries, each.lag);
     }
     break;
-  case report_field::room:
-    report.room = in.next();
+  case report_field::budget:
+    report.budget = in.next();
     report.evictable = in.next();
     break;
   case report_field::reserved:

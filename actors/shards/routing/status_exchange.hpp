@@ -32,7 +32,7 @@ struct node_report {
     bool is_time_ahead = false;
     std::set<peer_id> lagging = {};
   };
-  bool is_full = false; ///< By its program: see `room_changed`.
+  bool is_full = false; ///< By its program: see `budget_changed`.
   bool is_disk_full = false;
   bool is_behind = false; ///< See `shard_view::behind`.
   std::set<group_id> wants_to_lead;
@@ -47,11 +47,11 @@ struct node_report {
   shard_paces paces = {};          ///< Of the shards that it moves.
   std::optional<cancelled_move> last_cancelled = {};
   std::string zone = {};
-  std::optional<std::uint64_t> room = {};         ///< See `room_changed`.
+  std::optional<std::uint64_t> budget = {};       ///< See `budget_changed`.
   std::uint64_t evictable = 0;                    ///< Likewise.
   std::map<group_id, log_position> log_ends = {}; ///< Of the open replicas.
 
-  std::map<std::uint64_t, std::uint64_t> reserved = {}; ///< See `room_changed`.
+  std::map<std::uint64_t, std::uint64_t> reserved = {}; ///< See `budget_changed`.
 };
 
 /// Encodes and orders the frames. A lost status is repeated anyway, and a lost notice is detected.

@@ -29,7 +29,7 @@ void wait_budget::assign(std::vector<account_id> accounts) {
   accounts_ = std::move(next);
 }
 
-bool wait_budget::has_room_beyond_limit(shard_id shard, std::size_t bytes, instant now) const {
+bool wait_budget::fits_beyond_limit(shard_id shard, std::size_t bytes, instant now) const {
   const auto& own = account_of(shard);
   const bool is_own_silent = own.is_silent(now);
   const auto limit = is_own_silent ? silent_limit_ : limit_;

@@ -29,7 +29,7 @@ public:
   void limit_silent(std::size_t bytes) { silent_limit_ = std::min(limit_, bytes); }
 
   [[nodiscard]] bool has_room(shard_id shard, std::size_t bytes, instant now) const {
-    return bytes_ + bytes <= silent_limit_ || has_room_beyond_limit(shard, bytes, now);
+    return bytes_ + bytes <= silent_limit_ || fits_beyond_limit(shard, bytes, now);
   }
   void add(shard_id shard, std::size_t bytes, instant now);
   /// Removes an answered operation. That ends the account's silence.
@@ -51,7 +51,7 @@ private:
   };
 
   [[nodiscard]] const account& account_of(shard_id shard) const { return accounts_.at(ids_[shard]); }
-  [[nodiscard]] bool has_room_beyond_limit(shard_id shard, std::size_t bytes, instant now) const;
+  [[nodiscard]] bool fits_beyond_limit(shard_id shard, std::size_t bytes, instant now) const;
   account& subtract(shard_id shard, std::size_t bytes);
 
   std::size_t limit_;

@@ -121,24 +121,24 @@ kv::eviction_policy dry_run::policy() const {
 }
 
 std::optional<std::uint64_t> dry_run::capacity(kv::eviction_policy policy) const {
-  return has_keys() ? room_beside(0, policy) : memory_room(policy);
+  return has_keys() ? budget_beside(0, policy) : memory_budget(policy);
 }
 
 // Nodes up to release 0.4 count more than their data. This difference is what any release counts.
-std::optional<std::uint64_t> dry_run::memory_room(kv::eviction_policy policy) const {
+std::optional<std::uint64_t> dry_run::memory_budget(kv::eviction_policy policy) const {
   const auto all = info_field("used_memory");
-  return room_beside(all - std::min(all, info_field("mem_not_counted_for_evict")), policy);
+  return budget_beside(all - std::min(all, info_field("mem_not_counted_for_evict")), policy);
 }
 
-std::optional<std::uint64_t> dry_run::room_beside(std::uint64_t used, kv::eviction_policy policy) const {
+std::optional<std::uint64_t> dry_run::budget_beside(std::uint64_t used, kv::eviction_policy policy) const {
   const auto limit = info_field("maxmemory");
   const auto shards = info_field("shards");
   const auto held = info_field("shards_held");
   if (limit == 0 || (shards > 0 && held == 0))
     return std::nullopt;
   const auto reserve = policy == kv::eviction_policy::noeviction ? 0 : limit / reserve_part;
-  const auto room = limit - std::min(limit, used + reserve);
-  return shards == 0 ? room : std::min(room, UINT64_MAX / shards) * shards / held;
+  const auto budget = limit - std::min(limit, used + reserve);
+  return shards == 0 ? budget : std::min(budget, UINT64_MAX / shards) * shards / held;
 }
 
 /// No command is called xxx. So the node parses this one, and then refuses it.

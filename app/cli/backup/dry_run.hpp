@@ -43,7 +43,7 @@ public:
   /// With shards, all nodes are taken to be like this one.
   [[nodiscard]] std::optional<std::uint64_t> capacity(kv::eviction_policy policy) const;
   /// Returns what the present data leave of that capacity.
-  [[nodiscard]] std::optional<std::uint64_t> memory_room(kv::eviction_policy policy) const;
+  [[nodiscard]] std::optional<std::uint64_t> memory_budget(kv::eviction_policy policy) const;
 
   /// Ends the checks.
   void finish();
@@ -53,7 +53,7 @@ private:
   using shape = std::vector<std::size_t>;
 
   [[nodiscard]] std::string_view info_text(const std::string& name) const;
-  [[nodiscard]] std::optional<std::uint64_t> room_beside(std::uint64_t used, kv::eviction_policy policy) const;
+  [[nodiscard]] std::optional<std::uint64_t> budget_beside(std::uint64_t used, kv::eviction_policy policy) const;
   void note_shape(const words& command);
   void check_permissions();
   void check_shape(const shape& lengths);

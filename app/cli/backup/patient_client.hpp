@@ -16,15 +16,15 @@ namespace troupe::backup {
   return outcome_of(why) == try_outcome::refused || outcome_of(why) == try_outcome::uncertain;
 }
 
-/// Asks again for as long as `patience` allows: so only for what may be carried out twice.
+/// Asks again for as long as `timeout` allows: so only for what may be carried out twice.
 class patient_client {
 public:
-  patient_client(const endpoint_list& at, const server_access& access, duration patience)
-      : nodes_{connection_to(at, access, patience)}, patience_{patience}, access_{access} {}
+  patient_client(const endpoint_list& at, const server_access& access, duration timeout)
+      : nodes_{connection_to(at, access, timeout)}, timeout_{timeout}, access_{access} {}
 
   [[nodiscard]] resp_reply ask(const std::vector<std::string>& words) { return ask_all({words}).front(); }
   /// One answer for each command. Sends all of them again if one of them was not answered. The last answers are given
-  /// if patience is over.
+  /// if that time is over.
   [[nodiscard]] std::vector<resp_reply> ask_all(const cluster_connection::command_list& commands) {
     return call(commands, true);
   }
@@ -41,7 +41,7 @@ public:
       return {};
     }
     commands.push_back({"DISCARD"});
-    auto answers = connection.call_all(commands, patience_); // Never on a new connection, where they would run.
+    auto answers = connection.call_all(commands, timeout_); // Never on a new connection, where they would run.
     if (!answers.back().is_ok())
       connection.close();
     answers.pop_back();
@@ -54,10 +54,10 @@ public:
 private:
   /// At a node's HTTP port, every answer is an error that says so.
   [[nodiscard]] std::vector<resp_reply> call(const cluster_connection::command_list& commands, bool repeats) {
-    auto result = nodes_.call(commands, policy(repeats), patience_);
+    auto result = nodes_.call(commands, policy(repeats), timeout_);
     auto& answers = result.replies;
     if (!answers.empty() && answers.front().is_lost() && answers.front().text == resp_client::other_protocol)
-      if (const auto refusal = call_over_http(result.from, access_, {}, instant::clock::now() + patience_))
+      if (const auto refusal = call_over_http(result.from, access_, {}, instant::clock::now() + timeout_))
         answers.assign(answers.size(), *refusal);
     return std::move(answers);
   }
@@ -68,7 +68,7 @@ private:
   }
 
   cluster_connection nodes_;
-  duration patience_;
+  duration timeout_;
   server_access access_;
 };
 

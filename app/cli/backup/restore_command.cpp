@@ -53,21 +53,21 @@ struct needed_memory {
   std::uint64_t last = 0;        ///< Of the last key, if that is small.
 };
 
-/// A file has one shard after the other, but a cache's data group has only its share of the room.
+/// A file has one shard after the other, but a cache's data group has only its share of the budget.
 /// So a restore pauses for the next renewal before a group would evict.
 class renewal_pace {
 public:
-  explicit renewal_pace(std::uint64_t room) : room_{room}, least_step_{room / 256} {}
+  explicit renewal_pace(std::uint64_t budget) : budget_{budget}, least_step_{budget / 256} {}
 
   void add(std::uint64_t live_bytes) { step_ += live_bytes; }
-  [[nodiscard]] bool is_pause_due() const { return step_ > std::max(room_ / 6, least_step_); }
+  [[nodiscard]] bool is_pause_due() const { return step_ > std::max(budget_ / 6, least_step_); }
   void pause() {
-    room_ -= std::min(room_, std::exchange(step_, 0));
+    budget_ -= std::min(budget_, std::exchange(step_, 0));
     std::this_thread::sleep_for(std::chrono::milliseconds{200});
   }
 
 private:
-  std::uint64_t room_;
+  std::uint64_t budget_;
   std::uint64_t least_step_;
   std::uint64_t step_ = 0;
 };
@@ -220,12 +220,12 @@ private:
   /// An empty cache must hold only the keys that it may not evict. Any other cluster must hold all.
   void look_at_memory(needed_memory needed, key_commands& commands, const dry_run& checks) {
     is_empty_cache_ = is_cache() && !has_keys_ && !checks.has_keys();
-    const auto room = checks.memory_room(policy_);
-    if (room && is_empty_cache_ && checks.info_field("shards") > 0)
-      pace_.emplace(*room);
-    if (!room || needed.all <= *room)
+    const auto budget = checks.memory_budget(policy_);
+    if (budget && is_empty_cache_ && checks.info_field("shards") > 0)
+      pace_.emplace(*budget);
+    if (!budget || needed.all <= *budget)
       return;
-    if (!is_cache() && needed.all - needed.last < *room) // A store's last write may pass the limit.
+    if (!is_cache() && needed.all - needed.last < *budget) // A store's last write may pass the limit.
       return;
     const auto require_room = [&](const std::string& keys, std::uint64_t bytes, std::uint64_t most) {
       if (bytes > most)
@@ -235,10 +235,10 @@ private:
                            + (is_cache() && !is_empty_cache_ ? ". An empty cache would take what it can hold" : "")};
     };
     if (!is_empty_cache_)
-      return require_room("the keys", needed.all - (has_keys_ ? replaced_bytes(commands) : 0), *room);
+      return require_room("the keys", needed.all - (has_keys_ ? replaced_bytes(commands) : 0), *budget);
     require_room("the keys without a time to live", needed.unevictable,
-                 checks.memory_room(kv::eviction_policy::noeviction).value_or(0));
-    cache_room_ = *room - std::min(*room, needed.unevictable);
+                 checks.memory_budget(kv::eviction_policy::noeviction).value_or(0));
+    cache_budget_ = *budget - std::min(*budget, needed.unevictable);
   }
 
   /// Returns the memory that replaced keys give back. None counts for more than its successor needs, because the keys
@@ -358,13 +358,13 @@ private:
   }
 
   /// Returns false if the key is to be left out.
-  bool take_room(key_commands& commands, rdb_reader& from, const rdb_key& key) {
-    if (!cache_room_ || !is_evictable(key))
+  bool take_budget(key_commands& commands, rdb_reader& from, const rdb_key& key) {
+    if (!cache_budget_ || !is_evictable(key))
       return true;
     const auto bytes = commands.make(from, key, [](const words&) {}).bytes;
-    if (bytes > *cache_room_)
+    if (bytes > *cache_budget_)
       return false;
-    *cache_room_ -= bytes;
+    *cache_budget_ -= bytes;
     return true;
   }
 
@@ -380,7 +380,7 @@ private:
         ++expired_;
         continue;
       }
-      if (!take_room(commands, from, *key)) {
+      if (!take_budget(commands, from, *key)) {
         ++left_out_;
         continue;
       }
@@ -412,7 +412,7 @@ private:
     }
   }
 
-  /// Returns the commands that have found no room, unless `until` has come.
+  /// Returns the commands that have found no budget, unless `until` has come.
   key_batches::pipeline send_pipeline(key_batches::pipeline commands, instant until) {
     has_begun_ = true;
     const auto is_full = [](const resp_reply& each) { return each.is_error("OOM"); };
@@ -547,9 +547,9 @@ private:
   std::uint64_t written_ = 0;
   std::uint64_t expired_ = 0;
   kv::eviction_policy policy_ = kv::eviction_policy::noeviction;
-  bool has_keys_ = false;                   ///< One of the file's databases had keys before the restore.
-  bool is_empty_cache_ = false;             ///< Likewise before the restore.
-  std::optional<std::uint64_t> cache_room_; ///< What is left for evictable keys, if not all of them fit.
+  bool has_keys_ = false;                     ///< One of the file's databases had keys before the restore.
+  bool is_empty_cache_ = false;               ///< Likewise before the restore.
+  std::optional<std::uint64_t> cache_budget_; ///< What is left for evictable keys, if not all of them fit.
   std::optional<renewal_pace> pace_;
   std::uint64_t left_out_ = 0;
   std::uint64_t evicted_before_ = 0;

@@ -25,7 +25,7 @@ std::string argument(std::string_view text) {
 } // namespace
 
 load::load(const server_address& server, const bench_settings& settings, requests& asks)
-    : server_{server}, asks_{asks}, patience_{settings.timeout}, buffer_(std::size_t{256} << 10) {
+    : server_{server}, asks_{asks}, timeout_{settings.timeout}, buffer_(std::size_t{256} << 10) {
   if (const auto login = settings.access.login(); !login.empty()) {
     greeting_ = "*" + std::to_string(login.size()) + "\r\n";
     for (const auto& each : login)
@@ -40,7 +40,7 @@ load::load(const server_address& server, const bench_settings& settings, request
 }
 
 std::string load::connect() {
-  const auto deadline = clock_now() + patience_;
+  const auto deadline = clock_now() + timeout_;
   std::size_t begun = 0;
   while (open_ < clients_.size() && trouble_.empty()) {
     for (; begun < clients_.size() && begun - open_ < most_connecting; ++begun)
@@ -283,9 +283,9 @@ measurement load::run(const task& what, const watcher& goes_on) {
       if (!goes_on(now, result) && !playing.is_over)
         stop(now);
     }
-    if (playing.is_over && (waiting_ == 0 || now >= stopped + patience_))
+    if (playing.is_over && (waiting_ == 0 || now >= stopped + timeout_))
       break;
-    auto until = std::min(next_look, playing.is_over ? stopped + patience_ : end);
+    auto until = std::min(next_look, playing.is_over ? stopped + timeout_ : end);
     const bool has_due = playing.due && playing.asks_more() && !all_are_busy_;
     if (has_due)
       until = std::min(until, playing.due->of(playing.asked));

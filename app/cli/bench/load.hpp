@@ -101,7 +101,7 @@ private:
 
   server_address server_;
   requests& asks_;
-  duration patience_; ///< For connections, and for the last replies.
+  duration timeout_; ///< For connections, and for the last replies.
   poller poller_;
   std::vector<client> clients_;
   std::vector<char> buffer_;

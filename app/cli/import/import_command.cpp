@@ -339,7 +339,7 @@ private:
                      *found.long_string + " is a string of over 16 MiB, which SETBIT, APPEND and the like change only "
                          + "from feature level 3 on; first run troupe upgrade finish --at " + to_string(settings_.at)};
     const auto needed = bytes_before + found.memory_bytes;
-    if (const auto room = target_->memory_room(); room && needed > *room)
+    if (const auto room = target_->memory_budget(); room && needed > *room)
       throw given_up{exit_code::failed,
                      to_string(settings_.at) + ": the keys need " + size_in_words(needed) + ", and maxmemory leaves "
                          + size_in_words(*room) + "; raise it on every node"};

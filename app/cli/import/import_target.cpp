@@ -20,7 +20,7 @@ import_target::import_target(const import_settings& settings)
   for (const auto deadline = now() + 3s;; std::this_thread::sleep_for(100ms)) {
     const backup::dry_run checks{patient, settings.at};
     limits_ = {checks.target(), checks.info_field("shards") > 0};
-    memory_room_ = checks.capacity(checks.policy());
+    memory_budget_ = checks.capacity(checks.policy());
     if (limits_.is_sharded ? limits_.has_newer_commands : limits_.has_merge)
       break;
     const auto info = patient.ask({"INFO", "raft"});
@@ -105,8 +105,8 @@ std::string import_target::failure_in_words(const std::string& failure) const {
 }
 
 std::optional<bool> import_target::is_still_following() {
-  const auto patience = std::min<duration>(settings_.timeout, std::chrono::seconds{3});
-  const auto parts = nodes_.call({stores_.front().command({"STATE"})}, {}, patience).replies.front().elements;
+  const auto timeout = std::min<duration>(settings_.timeout, std::chrono::seconds{3});
+  const auto parts = nodes_.call({stores_.front().command({"STATE"})}, {}, timeout).replies.front().elements;
   return parts.size() < 5 ? std::nullopt : std::optional{parts[1].number != 0};
 }
 

@@ -32,7 +32,7 @@ public:
   [[nodiscard]] const target_state& state() const { return state_; }
   [[nodiscard]] const import_limits& limits() const { return limits_; }
   /// Returns how many bytes `maxmemory` leaves once the cluster has no keys; nothing without a limit.
-  [[nodiscard]] std::optional<std::uint64_t> memory_room() const { return memory_room_; }
+  [[nodiscard]] std::optional<std::uint64_t> memory_budget() const { return memory_budget_; }
 
   /// Sets the masters, which are named by their place in this list from now on.
   void follow(const std::vector<source_master>& masters);
@@ -85,7 +85,7 @@ private:
   const import_settings& settings_;
   cluster_connection nodes_;
   import_limits limits_;
-  std::optional<std::uint64_t> memory_room_;
+  std::optional<std::uint64_t> memory_budget_;
   target_state state_;
   std::int64_t run_ = 0;
   std::vector<target_store> stores_;

@@ -28,7 +28,7 @@ private:
 
   std::string folder_;
   int descriptor_ = -1;
-  std::uint64_t freed_ = 0; ///< The disk's room is given back up to here.
+  std::uint64_t freed_ = 0; ///< The disk's space is given back up to here.
   std::uint64_t begin_ = 0;
   std::uint64_t end_ = 0;
 };

@@ -59,8 +59,8 @@ std::string zone_lines(const nlohmann::json& shards) {
 
 class shard_tool {
 public:
-  shard_tool(tool_client& client, std::string_view verb, duration patience)
-      : client_{client}, verb_{verb}, patience_{patience} {}
+  shard_tool(tool_client& client, std::string_view verb, duration timeout)
+      : client_{client}, verb_{verb}, timeout_{timeout} {}
 
   [[nodiscard]] exit_code fail(exit_code code, const std::string& why) const {
     progress_.clear();
@@ -98,7 +98,7 @@ public:
     using clock = std::chrono::steady_clock;
     std::optional<std::uint64_t> least;
     std::string problems;
-    for (auto until = clock::now() + patience_; clock::now() < until;
+    for (auto until = clock::now() + timeout_; clock::now() < until;
          std::this_thread::sleep_for(std::chrono::milliseconds{50})) {
       const auto replies = client_.call_any({"TROUPE", "STATUS"}, until).replies;
       const auto status = replies.empty() ? no_status{} : status_in(replies.front());
@@ -115,7 +115,7 @@ public:
         return exit_code::ok;
       }
       if (std::exchange(least, std::min(left, least.value_or(left))) != least)
-        until = clock::now() + patience_;
+        until = clock::now() + timeout_;
       problems.clear();
       for (const auto& each : problems_in(*known))
         problems += "; " + each.text;
@@ -132,7 +132,7 @@ private:
   std::map<std::uint64_t, nlohmann::json> repairs_;
   tool_client& client_;
   std::string_view verb_;
-  duration patience_;
+  duration timeout_;
   progress_line progress_;
 };
 
@@ -154,8 +154,8 @@ std::string refusal_before(const resp_reply& answer, std::size_t end) {
 }
 
 /// Repeats the command for so long, while its refusal says that waiting helps.
-resp_reply call_patiently(tool_client& client, const std::vector<std::string>& command, duration patience) {
-  const auto until = std::chrono::steady_clock::now() + patience;
+resp_reply call_patiently(tool_client& client, const std::vector<std::string>& command, duration timeout) {
+  const auto until = std::chrono::steady_clock::now() + timeout;
   for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds{200})) {
     auto answer = client.call(command);
     const auto advice = answer.text.find("; try again");
@@ -240,7 +240,7 @@ std::string down_shards_warning(const node_status& status) try {
   return {}; // The table reports that it cannot be read.
 }
 
-exit_code drain_node(tool_client& client, const node_status& status, peer_id node, duration patience) try {
+exit_code drain_node(tool_client& client, const node_status& status, peer_id node, duration timeout) try {
   const auto shards = shards_in(status);
   if (!shards.is_object())
     return exit_code::ok;
@@ -248,7 +248,7 @@ exit_code drain_node(tool_client& client, const node_status& status, peer_id nod
   std::set<std::uint64_t> replaced;
   for (const auto& group : shards.at("groups"))
     (group.at("joined") == true ? ring : replaced).merge(group.at("members").get<std::set<std::uint64_t>>());
-  shard_tool tool{client, "member", patience};
+  shard_tool tool{client, "member", timeout};
   if (!ring.contains(node.value()))
     return tool.await_moves(0);
   const auto whole = nlohmann::json::parse(status.json);

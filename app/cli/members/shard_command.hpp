@@ -11,7 +11,7 @@ namespace troupe {
 
 /// Moves the replicas of `node` to other nodes, and waits for that. Does nothing in a cluster that is not sharded.
 /// Prints why it fails.
-[[nodiscard]] exit_code drain_node(tool_client& client, const node_status& status, peer_id node, duration patience);
+[[nodiscard]] exit_code drain_node(tool_client& client, const node_status& status, peer_id node, duration timeout);
 
 /// Returns the table of groups and moves, after an empty line. It is empty for a cluster that is not sharded.
 [[nodiscard]] std::string shard_table_text(const node_status& status);

@@ -46,7 +46,7 @@ std::string with_remedy(const storage_error& fault, const node_settings& setting
 void retry_while_disk_full(const node_settings& settings, stop_signals& signals,
                            const std::function<void(std::unique_ptr<http::service>&)>& start) {
   std::unique_ptr<http::service> web;
-  for (auto pause = next_pause_for_room({});; pause = next_pause_for_room(pause)) {
+  for (auto pause = next_pause_for_space({});; pause = next_pause_for_space(pause)) {
     try {
       return start(web);
     } catch (const io_error& failure) {

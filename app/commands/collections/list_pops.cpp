@@ -78,10 +78,10 @@ list_pop list_pop_of(const call& c) {
     wanted.from = c.is(0, "blpop") ? list_end::left : list_end::right;
     wanted.timeout = timeout_of(c, c.size() - 1);
   } else { // (B)LMOVE source target end end, (B)RPOPLPUSH source target
-    const bool says_ends = c.is(0, "lmove") || c.is(0, "blmove");
+    const bool names_ends = c.is(0, "lmove") || c.is(0, "blmove");
     wanted.keys = c.arguments.subspan(1, 1);
-    wanted.from = says_ends ? end_at(c, 3) : list_end::right;
-    wanted.to = {c[2], says_ends ? end_at(c, 4) : list_end::left};
+    wanted.from = names_ends ? end_at(c, 3) : list_end::right;
+    wanted.to = {c[2], names_ends ? end_at(c, 4) : list_end::left};
     if (c.is(0, "blmove") || c.is(0, "brpoplpush"))
       wanted.timeout = timeout_of(c, c.size() - 1);
   }

@@ -129,7 +129,7 @@ struct range_options {
 };
 
 /// Reads the options from `i` on. Only ZRANGE and ZRANGESTORE may say order and direction.
-void read_options(const call& c, std::size_t i, bool says_order, bool is_stored, range_options& options) {
+void read_options(const call& c, std::size_t i, bool names_order, bool is_stored, range_options& options) {
   for (; i < c.size(); ++i) {
     if (!is_stored && c.is(i, "withscores")) {
       options.with_scores = true;
@@ -137,9 +137,9 @@ void read_options(const call& c, std::size_t i, bool says_order, bool is_stored,
       options.offset = c.integer(i + 1);
       options.most = c.integer(i + 2);
       i += 2;
-    } else if (says_order && !options.is_reversed && c.is(i, "rev")) {
+    } else if (names_order && !options.is_reversed && c.is(i, "rev")) {
       options.is_reversed = true;
-    } else if (says_order && !options.by && (c.is(i, "bylex") || c.is(i, "byscore"))) {
+    } else if (names_order && !options.by && (c.is(i, "bylex") || c.is(i, "byscore"))) {
       options.by = c.is(i, "bylex") ? order::member : order::score;
     } else {
       call::refuse(syntax_error);
@@ -166,8 +166,8 @@ void walk_range(const sorted_set_value& value, places found, bool is_reversed, F
 }
 
 /// Replies with the range that the arguments behind the key at `i` say, or stores it under the key of argument 1.
-void reply_with_range(call& c, std::size_t i, range_options options, bool says_order, bool is_stored = false) {
-  read_options(c, i + 3, says_order, is_stored, options);
+void reply_with_range(call& c, std::size_t i, range_options options, bool names_order, bool is_stored = false) {
+  read_options(c, i + 3, names_order, is_stored, options);
   const auto by = options.by.value_or(order::rank);
   const range wanted{c, i + 1, by, options.is_reversed};
   const auto* value = c.find<sorted_set_value>(c[i]);

@@ -24,23 +24,23 @@ struct area_search {
   distance_order sorted = distance_order::as_found;
   std::int64_t count = 0; ///< 0: all.
   bool takes_any = false; ///< COUNT ends the search, whatever else is nearer.
-  bool says_position = false;
-  bool says_distance = false;
-  bool says_score = false;
+  bool with_position = false;
+  bool with_distance = false;
+  bool with_score = false;
   std::optional<std::string_view> store;
   bool stores_distance = false;
 
-  [[nodiscard]] bool says_more() const { return says_position || says_distance || says_score; }
+  [[nodiscard]] bool with_details() const { return with_position || with_distance || with_score; }
 };
 
 /// Reads the options that all these commands have, and moves `i` to the option's end. Says whether it was one.
 bool take_option(const call& c, std::size_t& i, area_search& into) {
   if (c.is(i, "withdist"))
-    into.says_distance = true;
+    into.with_distance = true;
   else if (c.is(i, "withhash"))
-    into.says_score = true;
+    into.with_score = true;
   else if (c.is(i, "withcoord"))
-    into.says_position = true;
+    into.with_position = true;
   else if (c.is(i, "any"))
     into.takes_any = true;
   else if (c.is(i, "asc"))
@@ -130,14 +130,14 @@ void carry_out(call& c, const area_search& wanted, const sorted_set_value* set) 
     return store_places(c, wanted, found);
   c.reply.array(found.size());
   for (const auto& each : found) {
-    if (wanted.says_more())
-      c.reply.array(1U + wanted.says_distance + wanted.says_score + wanted.says_position);
+    if (wanted.with_details())
+      c.reply.array(1U + wanted.with_distance + wanted.with_score + wanted.with_position);
     c.reply.bulk(each.member);
-    if (wanted.says_distance)
+    if (wanted.with_distance)
       reply_distance(c, each.distance);
-    if (wanted.says_score)
+    if (wanted.with_score)
       c.reply.integer(static_cast<std::int64_t>(each.score));
-    if (wanted.says_position)
+    if (wanted.with_position)
       reply_position(c, each.at);
   }
 }
@@ -164,7 +164,7 @@ void search_circle(call& c, bool by_member, bool may_store) {
     wanted.store = c[++i];
     wanted.stores_distance = stores_distance;
   }
-  if (wanted.store && wanted.says_more())
+  if (wanted.store && wanted.with_details())
     call::refuse("ERR STORE option in GEORADIUS is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
   carry_out(c, wanted, set);
 }
@@ -212,7 +212,7 @@ area_search search_of(const call& c, std::size_t i, const sorted_set_value* set,
     else
       call::refuse(syntax_error);
   }
-  if (stores && wanted.says_more())
+  if (stores && wanted.with_details())
     call::refuse("ERR GEOSEARCHSTORE is not compatible with WITHDIST, WITHHASH and WITHCOORD options");
   const std::string name{c[0]};
   if (center == by::nothing)

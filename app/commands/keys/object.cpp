@@ -37,7 +37,7 @@ std::int64_t owners_of(const kv::record& value) {
 
 /// Calls `tell(record)` with what the third argument names.
 template <class F>
-void tell_of(call& c, F tell) {
+void reply_about(call& c, F tell) {
   const auto* found = c.db.find(c[2]);
   if (found != nullptr)
     tell(*found);
@@ -46,10 +46,10 @@ void tell_of(call& c, F tell) {
 }
 
 void encoding(call& c) {
-  tell_of(c, [&](const kv::record& value) { c.reply.bulk(encoding_of(value)); });
+  reply_about(c, [&](const kv::record& value) { c.reply.bulk(encoding_of(value)); });
 }
 void refcount(call& c) {
-  tell_of(c, [&](const kv::record& value) { c.reply.integer(owners_of(value)); });
+  reply_about(c, [&](const kv::record& value) { c.reply.integer(owners_of(value)); });
 }
 
 constexpr std::string_view policies_take_time =
@@ -57,7 +57,7 @@ constexpr std::string_view policies_take_time =
 
 void idletime(call& c) {
   const auto& meter = c.all.shared().meter;
-  tell_of(c, [&](const kv::record& value) {
+  reply_about(c, [&](const kv::record& value) {
     if (meter.counts_frequency)
       call::refuse(
           std::string{"ERR An LFU maxmemory policy is selected, idle time not tracked."}.append(policies_take_time));
@@ -66,7 +66,7 @@ void idletime(call& c) {
 }
 void freq(call& c) {
   const auto& meter = c.all.shared().meter;
-  tell_of(c, [&](const kv::record& value) {
+  reply_about(c, [&](const kv::record& value) {
     if (!meter.counts_frequency)
       call::refuse(std::string{"ERR An LFU maxmemory policy is not selected, access frequency not tracked."}.append(
           policies_take_time));

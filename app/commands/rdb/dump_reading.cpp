@@ -25,7 +25,7 @@ public:
       : now{now}, key_{key}, split_{split}, made_{now, key, T::of} {}
 
   /// Returns the value to which an element of so many bytes is added. Hands over a part that is full first.
-  T& with_room_for(std::size_t bytes) {
+  T& with_capacity_for(std::size_t bytes) {
     constexpr std::size_t overhead = 8;
     if (bytes_ > 0 && bytes_ + bytes > split_.bytes) {
       split_.take(std::exchange(made_, {now, key_, T::of}));
@@ -78,7 +78,7 @@ constexpr std::uint64_t bytes_of_item = 20;
 
 kv::record list_from(reader& from, form how, filled<kv::list_value> list) {
   const auto add = [&](std::string_view item) {
-    auto& value = list.with_room_for(item.size());
+    auto& value = list.with_capacity_for(item.size());
     if (value.size() >= most_free_items)
       from.grow(bytes_of_item);
     value.push_back(list.now, item);
@@ -104,7 +104,7 @@ kv::record list_from(reader& from, form how, filled<kv::list_value> list) {
 // -- sets -------------------------------------------------------------------------------------------------------------
 
 void add_member(filled<kv::set_value>& set, std::string_view member) {
-  require(set.with_room_for(member.size()).add(set.now, member));
+  require(set.with_capacity_for(member.size()).add(set.now, member));
 }
 
 kv::record set_from(reader& from, filled<kv::set_value> set) {
@@ -145,7 +145,7 @@ std::optional<double> old_score_from(reader& from) {
 
 kv::record sorted_set_from(reader& from, form how, filled<kv::sorted_set_value> set) {
   const auto put = [&](std::string_view member, std::optional<double> score) {
-    require(score && !std::isnan(*score) && set.with_room_for(member.size()).put(set.now, member, *score));
+    require(score && !std::isnan(*score) && set.with_capacity_for(member.size()).put(set.now, member, *score));
   };
   const auto put_text = [&](std::string_view member, std::string_view score) { put(member, real_of(score)); };
   if (how == form::small_sorted_set) {
@@ -166,7 +166,8 @@ kv::record sorted_set_from(reader& from, form how, filled<kv::sorted_set_value> 
 
 kv::record hash_from(reader& from, form how, filled<kv::hash_value> hash) {
   const auto put = [&](std::string_view field, std::string_view value) {
-    require(hash.with_room_for(field.size() + value.size()).fields.put(hash.now, field, value, from.small_hash_bytes));
+    require(
+        hash.with_capacity_for(field.size() + value.size()).fields.put(hash.now, field, value, from.small_hash_bytes));
   };
   if (how == form::small_hash) {
     walk_pairs<listpack_reader>(from.string(), put);
@@ -187,7 +188,7 @@ kv::record expiring_hash_from(reader& from, form how, filled<kv::hash_value> has
   constexpr auto latest = static_cast<std::uint64_t>(kv::hash_value::latest_deadline);
   const auto put = [&](std::string_view field, std::string_view value, std::uint64_t deadline) {
     from.grow(deadline != 0 ? 2 * field.size() : 0);
-    auto& into = hash.with_room_for(field.size() + value.size());
+    auto& into = hash.with_capacity_for(field.size() + value.size());
     require(into.fields.put(hash.now, field, value, from.small_hash_bytes));
     into.set_deadline(hash.now, field, static_cast<std::int64_t>(std::min(deadline, latest)));
   };

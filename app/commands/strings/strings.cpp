@@ -24,7 +24,7 @@ namespace {
 void reply_record(call& c, const kv::record& string) {
   if (!is_shared(c.all.context(), string))
     return c.reply.bulk(string.value());
-  c.reply.take_room(string.value().size());
+  c.reply.take_budget(string.value().size());
   append_shared(*c.all.context().sharing, string);
 }
 

@@ -78,7 +78,7 @@ std::string memory_checker::judge_growth() const {
   // Any entry may give held elements back to their lists. Below level 4, a short write is not measured before it runs.
   const std::int64_t unmeasured_bytes = !has_feature(entry_.level, feature::strict_memory_budget) ? 1024 : 256;
   const auto margin = (memory_.is_cache() ? 4 : 1) * simulated_memory::margin;
-  const auto excess = is_shard_ ? -account_->room() : live_bytes() - simulated_memory::limit;
+  const auto excess = is_shard_ ? -account_->budget() : live_bytes() - simulated_memory::limit;
   const auto growth = live_bytes() - live_bytes_before_;
   if (std::min(growth, excess - margin) > unmeasured_bytes)
     return "I38: an entry adds " + std::to_string(growth) + " bytes, and takes the data past limit and margin";

@@ -43,7 +43,7 @@ private:
   const simulated_memory& memory_;
   std::uint64_t evicted_keys_ = 0;
   bool has_limits_ = false;
-  bool has_waiting_writes_ = false; ///< Some write has asked for more room than the margin.
+  bool has_waiting_writes_ = false; ///< Some write has asked for more budget than the margin.
   feature_level level_ = 0;
   std::int64_t most_live_bytes_ = 0;
 

@@ -96,7 +96,7 @@ private:
     evicted_before_ = seen_.evicted_keys();
   }
 
-  // No leader renews a room for a 64th of such a small limit. The groups of a sharded node may each lack that.
+  // No leader renews a budget for a 64th of such a small limit. The groups of a sharded node may each lack that.
   void fill_below_limit() {
     const auto goal = cluster_.is_sharded() ? 75 : memory_.is_cache() ? 90 : 94;
     while (percent() < goal) {

@@ -303,7 +303,7 @@ TEST_CASE("A waiting large write gets OOM at once when it can no longer fit") {
 
 TEST_CASE("A waiting large write gets OOM at once when a node is short of memory") {
   waiting_upload one;
-  one.step(event::memory_reported{{{peer_id{2}, memory_report{.limit = 1'000'000, .most_room = -1}}}});
+  one.step(event::memory_reported{{{peer_id{2}, memory_report{.limit = 1'000'000, .most_budget = -1}}}});
   one.repeat_request();
   CHECK(one.asks(one.writer, "").starts_with("-OOM"));
 }
@@ -343,7 +343,7 @@ TEST_CASE("A waiting large write outlasts a full store") {
 TEST_CASE("A full store has no room for a waiting write that it has not measured") {
   waiting_upload one;
   one.grant({.most_growth = 0, .capacity = 1'000'000, .limit = 2'000'000});
-  CHECK(one.apply(commands::want_room_entry(0, 0, {})) == commands::room_is_awaited);
+  CHECK(one.apply(commands::want_room_entry(0, 0, {})) == commands::budget_is_awaited);
 }
 
 TEST_CASE("An upload whose write is under way ends with its client") {
@@ -405,7 +405,7 @@ TEST_CASE("A large write waits for room also at a node without a data replica") 
     one.turn_ends();
   };
   answer("-OOM No room. This write needs 500000 bytes\r\n");
-  answer(commands::room_is_free);
+  answer(commands::budget_is_free);
   CHECK(one.asks(client, "") == ":500000\r\n");
 }
 
@@ -423,7 +423,7 @@ TEST_CASE("No key is evicted for a large write that eviction might not make room
 }
 
 TEST_CASE("All groups evict for a waiting write, and its group gets the room once that is free") {
-  const auto room_of = [](std::uint64_t group, std::int64_t used, std::int64_t later_growth = 0) {
+  const auto budget_of = [](std::uint64_t group, std::int64_t used, std::int64_t later_growth = 0) {
     std::array voters{memory_report{.limit = 1000,
                                     .used = used,
                                     .live_bytes = used,
@@ -437,12 +437,12 @@ TEST_CASE("All groups evict for a waiting write, and its group gets the room onc
     const auto& own = accounts.at(group - 1);
     return plan_limits(own, voters, {kv::eviction_policy::allkeys_lru}).most_growth - own.growth;
   };
-  CHECK(room_of(1, 900) == -100);
-  CHECK(room_of(2, 900) == -100);
-  CHECK(room_of(1, 570) == 410);
-  CHECK(room_of(2, 570) == 10);
-  CHECK(room_of(1, 570, 400) == 10); // The write has run since the report.
-  CHECK(room_of(2, 570, 400) == 10);
+  CHECK(budget_of(1, 900) == -100);
+  CHECK(budget_of(2, 900) == -100);
+  CHECK(budget_of(1, 570) == 410);
+  CHECK(budget_of(2, 570) == 10);
+  CHECK(budget_of(1, 570, 400) == 10); // The write has run since the report.
+  CHECK(budget_of(2, 570, 400) == 10);
 }
 
 // The group may hold less than the overdraft beside the new value, and would then evict that value.
@@ -490,10 +490,10 @@ TEST_CASE("A cache evicts only while no voter's guard would refuse writes before
   const auto evicts = [](const std::vector<memory_report>& voters) {
     return plan_limits({}, voters, {kv::eviction_policy::allkeys_lru}).policy != 0;
   };
-  const memory_report full{.limit = 1000, .used = 940, .most_room = 500};
+  const memory_report full{.limit = 1000, .used = 940, .most_budget = 500};
   CHECK(evicts({full}));
-  CHECK(evicts({full, {.limit = 9000, .used = 940, .most_room = 500}}));
-  CHECK_FALSE(evicts({full, {.limit = 9000, .used = 940, .most_room = 5}}));
+  CHECK(evicts({full, {.limit = 9000, .used = 940, .most_budget = 500}}));
+  CHECK_FALSE(evicts({full, {.limit = 9000, .used = 940, .most_budget = 5}}));
   CHECK_FALSE(evicts({full, {.limit = 945, .is_backstop = true, .used = 940}}));
   CHECK_FALSE(evicts({{.limit = 1000, .is_backstop = true, .used = 990}}));
 }

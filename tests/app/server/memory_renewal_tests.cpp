@@ -93,7 +93,7 @@ struct move_target : fake_gateway {
     stores.shard_bytes = {owned};
     step(stores);
     for (const auto& each : core.step(node_status{}, now()).actions)
-      if (const auto* change = std::get_if<sharding::room_changed>(&each))
+      if (const auto* change = std::get_if<sharding::budget_changed>(&each))
         reserved = change->reserved.contains(5) ? change->reserved.at(5) >> 20 : 0;
     return core.node().memory.at(peer_id{1}).used / mib;
   }
@@ -125,7 +125,7 @@ TEST_CASE("The fullest voter sets the room, by its own growth at the time of its
 TEST_CASE("A late report stops no writer early, and grants nothing twice") {
   const memory_report late{.limit = 400 * mib,
                            .used = 100 * mib,
-                           .most_room = 120 * mib,
+                           .most_budget = 120 * mib,
                            .groups = 2,
                            .replicas = {{1, 10 * mib}, {2, 20 * mib}}};
   const auto room_at = [&](std::int64_t first, std::int64_t second) {
@@ -294,7 +294,7 @@ TEST_CASE("Of a report of release 0.4, only the data count") {
   node.core.node().members = membership::of(configuration::of({peer_id{1}, peer_id{2}}));
   node.step(event::memory_reported{{{peer_id{2}, decode_health_report(encode(old)).value().memory.value()}}});
   node.ask("PING");
-  CHECK(node.store.state().account.room() == 8 * mib);
+  CHECK(node.store.state().account.budget() == 8 * mib);
 }
 
 TEST_CASE("A large value that cannot fit gets OOM before it is sent") {
@@ -372,7 +372,7 @@ TEST_CASE("A move's target with three groups gets the renewals that its reservat
       const auto reserving = with_more_used(idle, need, need);
       if (const auto planned = plan_limits(each, std::vector{reserving}, {policy}); needs_renewal(each, planned))
         each.limits = planned;
-      REQUIRE(3 * each.room() <= reserving.room() + reserving.margin);
+      REQUIRE(3 * each.budget() <= reserving.budget() + reserving.margin);
     }
   }
 }
