@@ -159,6 +159,8 @@ void hosted_shard::step_at_source(operation_kind kind, const move_step& asked, b
 // A repair activates the sealed copy of any move if that has the asked count. With count 0, the shard begins empty.
 void hosted_shard::step_at_target(operation_kind kind, const move_step& asked) {
   const bool is_repair = kind == operation_kind::activate && asked.epoch == first_epoch_of(asked.move);
+  if (kind == operation_kind::activate && phase_ == move_phase::replaying)
+    follow_seal_of_others(asked, is_repair);
   if (is_repair && phase_ == move_phase::sealed && count_ == asked.count)
     move_ = asked.move;
   if (asked.move > move_) {
@@ -175,23 +177,39 @@ void hosted_shard::step_at_target(operation_kind kind, const move_step& asked) {
   if (kind == operation_kind::add_part && asked.part == parts_) {
     add_part(asked);
   } else if (kind == operation_kind::seal && phase_ == move_phase::replaying) {
-    if (!unfinished_.empty() || count_ != asked.count || (around_->checks_hashes && report().hash != asked.hash))
+    if (!unfinished_.empty() || count_ != asked.count)
       return;
-    phase_ = move_phase::sealed;
-    if (asked.epoch == first_epoch_of(asked.move)) // A repair notes the copy's rank, for its next salvager.
-      std::tie(epoch_, attempt_) = std::pair{asked.epoch, asked.attempt};
+    if (report().hash == asked.hash)
+      seal(asked);
+    else
+      refused_seal_ = {.move = asked.move, .attempt = asked.attempt, .epoch = asked.epoch};
   } else if (kind == operation_kind::activate && phase_ == move_phase::sealed) {
     phase_ = move_phase::activated;
     epoch_ = asked.epoch;
-  } else if (kind == operation_kind::activate && phase_ == move_phase::replaying && !is_repair) {
-    // Another replica has sealed its copy, and the source has released the shard. This one would skip its writes.
-    throw std::runtime_error{"this replica's copy of shard " + std::to_string(id_)
-                             + " differs from the one that was moved. Its state machine has changed, or is not "
-                               "deterministic; see \"Replicas that differ\" in docs/develop/versions.md"};
   } else if (kind == operation_kind::discard && copied_move() != 0) {
     phase_ = move_phase::discarded;
     drop_state();
   }
+}
+
+void hosted_shard::seal(const move_step& asked) {
+  phase_ = move_phase::sealed;
+  if (asked.epoch == first_epoch_of(asked.move)) // A repair notes the copy's rank, for its next salvager.
+    std::tie(epoch_, attempt_) = std::pair{asked.epoch, asked.attempt};
+}
+
+// An activation is logged only after the seal has succeeded. If it has failed here, this replica differs: for example,
+// a mended program replays an old move. Ignoring the activation would skip all later writes of the shard.
+void hosted_shard::follow_seal_of_others(const move_step& activation, bool is_repair) {
+  const bool is_of_this_copy =
+      is_repair ? refused_seal_ && count_ != 0 && count_ == activation.count : activation.move == move_;
+  if (!is_of_this_copy)
+    return;
+  if (around_->checks_hashes)
+    throw std::runtime_error{"this replica's copy of shard " + std::to_string(id_)
+                             + " differs from the one that was moved. Its state machine has changed, or is not "
+                               "deterministic; see \"Replicas that differ\" in docs/develop/versions.md"};
+  seal(refused_seal_.value_or(activation));
 }
 
 void hosted_shard::lend_copy(std::uint64_t move) {
@@ -322,6 +340,7 @@ void hosted_shard::drop_state() {
   set_machine(nullptr);
   view_ = {};
   copy_.reset();
+  refused_seal_.reset();
   unfinished_ = {};
   count_ = parts_ = 0;
   time_ = 0;

@@ -26,7 +26,7 @@ struct shard_surroundings {
   /// Offers a copy that shares a leaving shard's memory to this node's replica of the move's target.
   std::function<void(shard_id, std::uint64_t move, std::shared_ptr<shard_copy>)> lend = {};
   std::shared_ptr<lent_copies> borrowed = {}; ///< What the node's other replicas have offered.
-  bool checks_hashes = true; ///< Whether a seal needs the logged hash. The mover compares the hashes either way.
+  bool checks_hashes = true;                  ///< Whether the activation of a copy with another hash is an error.
 };
 
 /// Applies a shard's commands and move steps. It refuses a step of an earlier move, and ignores a repeated step.
@@ -96,6 +96,8 @@ private:
     return {around_->factory, id_, view_.pieces(), copy_, version_in(level_)};
   }
   [[nodiscard]] bool is_being_built() const { return around_->build && copy_ && !copy_->machine; }
+  void seal(const move_step& asked);
+  void follow_seal_of_others(const move_step& activation, bool is_repair);
   void lend_copy(std::uint64_t move);
   void borrow_copy();
   void take_copy();
@@ -121,6 +123,7 @@ private:
   arriving_view view_;     ///< Until the first commands come.
   std::string unfinished_; ///< The beginning of a command whose rest is in later parts.
 
+  std::optional<move_step> refused_seal_; ///< Only its hash has differed. No snapshot holds this.
   std::shared_ptr<shard_export> export_;
   std::shared_ptr<shard_copy> copy_; ///< In the phase `building`. It is empty until its build has arrived.
 };

@@ -176,7 +176,7 @@ void mover::receive_from_target(const move_report& report) {
           + " paused_us=" + std::to_string((now_ - *frozen_at_) / std::chrono::microseconds{1});
     close(true);
   } else if (stage_ == stage::sealing) {
-    if (is_this_move && report.phase == move_phase::sealed && report.hash == frozen_.hash)
+    if (is_this_move && report.phase == move_phase::sealed)
       enter(TROUPE_MUTANT(activates_before_release) ? stage::activating : stage::releasing);
     else
       cancel("the target's copy differs from the shard; its state machine may not be deterministic");

@@ -88,7 +88,7 @@ void salvager::receive_from_target(const move_report& report) {
   } else if (stage_ == stage::activating) {
     fail("the target's copy is gone");
   } else if (stage_ == stage::sealing) {
-    if (!is_this_move || report.phase != move_phase::sealed || report.hash != read_.hash)
+    if (!is_this_move || report.phase != move_phase::sealed)
       return fail("the target's copy differs from the shard; its state machine may not be deterministic");
     sealed_ = report;
     finish();
