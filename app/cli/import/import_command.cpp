@@ -2,9 +2,9 @@
 
 #include "app/cli/backup/given_up.hpp"
 #include "app/cli/backup/mapped_file.hpp"
-#include "app/cli/import/former_replicas.hpp"
 #include "app/cli/import/import_target.hpp"
 #include "app/cli/import/replication_link.hpp"
+#include "app/cli/import/source_replicas.hpp"
 #include "app/cli/import/stream_decoder.hpp"
 #include "app/cli/progress_line.hpp"
 #include "app/cli/real_time.hpp"
@@ -77,7 +77,7 @@ struct followed_source {
   bool is_streaming = false;
   instant stored_at{}; ///< When all its stores last got its position.
   std::optional<endpoint> sentinel_master;
-  former_replicas replicas;
+  source_replicas replicas;
 };
 
 /// What the masters of the source report together.
@@ -433,16 +433,11 @@ private:
     return true;
   }
 
-  /// Returns a `source_report::doubt` if another master seems to have taken this one's place; empty otherwise.
-  [[nodiscard]] std::string why_replaced(const followed_source& from, const source_status& status) const {
-    // Sentinel may know the source by another address. But a failover takes its replicas away, and promotes one.
-    if (const auto& named = from.sentinel_master; named && *named != from.link.master().address
-        && (status.replicas.empty() || std::ranges::count(from.replicas.all(), *named) > 0))
-      return "is not the master that Sentinel names; go on with --from " + in_plain(to_string(*named), 300);
-    if (const auto successor = from.replicas.find_successor(status, settings_.source_access))
-      return "has a replica that was promoted; go on with --from " + in_plain(to_string(*successor), 300)
-          + ", or stop that server if your service does not use it";
-    return {};
+  /// Sentinel may know the source by another address. But a failover takes its replicas away, and promotes one.
+  [[nodiscard]] static bool is_replaced_by(const endpoint& named, const followed_source& from,
+                                           const source_status& status) {
+    return named != from.link.master().address && !status.replica_of
+        && (status.replicas.empty() || std::ranges::count(from.replicas.all(), named) > 0);
   }
 
   /// Asks every master for its role, its slots and its offset. Throws if one is no longer the master of those slots.
@@ -450,7 +445,11 @@ private:
     std::int64_t sum = 0;
     std::set<std::string> topologies;
     for (auto& each : sources_) {
-      const auto its = each.link.status();
+      const auto notify = [this](const std::string& line) { print(line); };
+      const auto successor = is_quiet && sources_.size() == 1 && each.link.needs_master()
+          ? each.replicas.find_successor(each.link.history(), settings_.source_access, notify)
+          : std::nullopt;
+      const auto its = each.link.status(); // Last, so that its offset is fresh.
       if (its && its->has_lost_master)
         return {{}, "is a replica that has lost its master"};
       if (!its || !each.link.is_connected() || its->history != each.link.history())
@@ -458,8 +457,12 @@ private:
       if (its->is_failing_over)
         return {{}, "is in a failover"};
       each.replicas.add(its->replicas);
-      if (auto why = is_quiet && sources_.size() == 1 && !its->replica_of ? why_replaced(each, *its) : ""; !why.empty())
-        return {{}, std::move(why)};
+      if (const auto& named = each.sentinel_master; named && is_replaced_by(*named, each, *its))
+        return {{}, "is not the master that Sentinel names; go on with --from " + in_plain(to_string(*named), 300)};
+      if (successor)
+        return {{},
+                "has a replica that was promoted; go on with --from " + in_plain(to_string(*successor), 300)
+                    + ", or stop that server if your service does not use it"};
       sum += its->offset;
       topologies.insert(its->topology);
     }

@@ -60,6 +60,8 @@ using position_list = std::map<std::string, source_position>;
       break;
     std::string name;
     in >> name;
+    if (name == "replica") // Release 0.4 writes those lines back after the master's, which has no name.
+      return {{"", found}};
     if (found.history != "replica")
       all[name] = std::exchange(found, {});
     else if (const auto replica = parse_endpoint(name))
