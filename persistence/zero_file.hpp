@@ -22,8 +22,7 @@ namespace troupe {
 /// Closes `target`, which may be null, and removes `draft` if it exists.
 void discard_draft(file_system& files, const std::string& draft, std::unique_ptr<file> target);
 
-/// A draft that is being zeroed. One thread at a time may use it. Its calls throw `io_error`, but not for lack of
-/// space.
+/// A draft that is being zeroed. One thread at a time may use it. Its calls throw `io_error`, but not for a full disk.
 class zero_file {
 public:
   enum class state {

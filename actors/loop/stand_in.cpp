@@ -49,8 +49,8 @@ bool stand_in::begin() {
   } catch (const std::system_error&) {
     return false;
   }
-  last_intent_ += 2;
-  own_mark = last_intent_ + 1;
+  last_mark_ += 2;
+  own_mark = last_mark_ + 1;
   mark_.store(own_mark);
   if (!is_watching_.load()) {
     {

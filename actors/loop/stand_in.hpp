@@ -71,7 +71,7 @@ private:
   bool has_ended_ = false;
 
   // These belong to the holder.
-  std::uint64_t last_intent_ = 0;
+  std::uint64_t last_mark_ = 0;
   std::size_t spare_ = 0;
   std::vector<std::thread> threads_; ///< At most one for each work that was ever under way at the same time.
 };

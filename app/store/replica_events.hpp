@@ -55,8 +55,7 @@ struct entry_due {
   std::int64_t unix_time = 0;
 };
 
-/// A group's budget has fallen below a power of two. If it evicts: the budget has changed by a good part of its
-/// reserve.
+/// A group's budget has fallen below a power of two. If it evicts: it has changed by a good part of its reserve.
 struct account_changed {
   memory_account account;
 };

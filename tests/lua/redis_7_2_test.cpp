@@ -140,11 +140,11 @@ TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: more arguments are out of range") 
 }
 
 TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a node replies the same while its level lags after a restart") {
-  ask("ZADD z 0.1 m");
-  const auto score = either("0.10000000000000001", "0.1");
+  ask("ACL SETUSER u on nopass +@all");
+  const auto denial = ask("ACL DRYRUN u get k");
   core.node().promised = std::exchange(core.node().level, 1);
   CHECK(ask("HELLO").find("version 7.2.4") != std::string::npos);
-  CHECK(ask("ZSCORE z m") == score);
+  CHECK(ask("ACL DRYRUN u get k") == denial);
 }
 
 TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: ACL has other words, and a failed HELLO does not log in") {

@@ -183,8 +183,7 @@ placer::output placer::rereplicate(const shard_map& map, const cluster_facts& fa
   return out;
 }
 
-// While all shards can fit, the search alone moves them. A successor could take budget that the search needs on its
-// way.
+// While all shards can fit, the search alone moves them. A successor could take budget that the search needs.
 shard_plan placer::make_room(const shard_map& map, const cluster_facts& facts, const std::set<group_member>& leaving,
                              shard_plan successors) {
   std::optional<shard_plan> searched;
