@@ -1,6 +1,7 @@
 // The procedures of docs/develop/versions.md and docs/develop/state-machines.md, on a cluster with a history.
 #include "tests/library/nodes.hpp"
 #include "troupe/replicated.hpp"
+#include "troupe/shards.hpp"
 
 #include <atomic>
 #include <mutex>
@@ -191,6 +192,11 @@ struct seasoned_hosts : nodes_of<> {
   std::string ends;
 };
 
+template <class State>
+struct sharded_tills final : shard_factory {
+  std::shared_ptr<state_machine> make(shard_id) override { return std::make_shared<replicated_machine<State>>(); }
+};
+
 } // namespace
 
 TEST_CASE_FIXTURE(seasoned_hosts, "The library's manual: replicas that differ serve again, and become equal") {
@@ -225,6 +231,55 @@ TEST_CASE_FIXTURE(seasoned_hosts, "The library's manual: a field is appended hos
   compact();
   hash_entries = usual_hash_entries;
   replace_each<longer>();
+}
+
+TEST_CASE("The library's manual: a field is appended to shards, one of which has moved") {
+  std::uint64_t hash_entries = 4;
+  std::uint64_t snapshot_entries = 1'000'000;
+  std::int64_t sum = 0;
+  std::atomic<bool> has_ended = false;
+  nodes_of<sharded_node> hosts;
+  hosts.adjust = [&](node_config& config) {
+    config.options.state_hash_entries = hash_entries;
+    config.options.snapshots.log_entries = snapshot_entries;
+    config.options.snapshots.ratio_percent = 0;
+    config.options.snapshots.trailing_entries = 0;
+    config.on_end = [&](const node_end&) { has_ended = true; };
+  };
+  const auto add_to_all = [&](int times) {
+    for (; times > 0; --times, ++sum)
+      for (shard_id shard = 0; shard < 6; ++shard)
+        REQUIRE(hosts[shard % 3].submit(shard, till_codec::encode(add_amount{1})).get().is_answered());
+  };
+  const auto run = [&](std::size_t host, auto state) {
+    hosts.nodes[host].reset();
+    hosts.nodes[host] = std::make_unique<sharded_node>(hosts.config(host), shard_options{.shards = 6},
+                                                       std::make_shared<sharded_tills<decltype(state)>>());
+  };
+  const auto is_settled = [&] {
+    const auto map = hosts[0].read_map().map;
+    return !map.configuration.joined.empty() && map.shards_to_move() == 0;
+  };
+  for (std::size_t host = 0; host < 3; ++host)
+    run(host, till<>{});
+  REQUIRE(eventually(is_settled));
+  add_to_all(5);
+  const auto owners = hosts[0].read_map().map.owners;
+  const auto other = *std::ranges::find_if(owners, [&](group_id each) { return each != owners[0]; });
+  REQUIRE(hosts[0].change_shards({shard_change::kind::move, {other}}).why == "");
+  REQUIRE(eventually(is_settled));
+  snapshot_entries = 10;
+  for (const auto entries : {0, 4}) {
+    hash_entries = entries;
+    for (std::size_t host = 0; host < 3; ++host) {
+      run(host, till<till_flaw::none, std::string>{});
+      add_to_all(5);
+    }
+    add_to_all(100);
+  }
+  CHECK(till_codec::decode_reply<show_till>(hosts[0].read(0, till_codec::encode(show_till{})).get().answer) == sum);
+  hosts.nodes.clear();
+  CHECK_FALSE(has_ended);
 }
 
 TEST_CASE_FIXTURE(seasoned_hosts,

@@ -2,6 +2,7 @@
 import os
 import re
 import signal
+import socket
 import threading
 import time
 import unittest
@@ -513,7 +514,18 @@ class SourceFailover(Case):
         follow(self, master, [node]).kill()
         replica.kill()
         master("PUBLISH", "__sentinel__:hello", f"127.0.0.1,26379,{'a' * 40},0,shop,localhost,{master.port},0")
-        start_import(self, master, [node], "--finish").require_end(0)
+        start_import(self, master, [node], "--finish").require_end(0, f"cannot ask the replica {replica.address}")
+
+    def test_a_promoted_replica_counts_while_its_old_master_still_lists_it(self):
+        (old, new), [node] = self.pair(), self.cluster(1)
+        with socket.create_connection(("127.0.0.1", old.port)) as dead_link:
+            dead_link.sendall(f"REPLCONF listening-port {new.port}\r\n".encode())
+            dead_link.recv(5)
+            offset = int(old.info("master_repl_offset"))
+            dead_link.sendall(f"PSYNC {old.info('master_replid')} {offset + 1}\r\n".encode())
+            wait_for(lambda: old.info("connected_slaves") == "2", "the link")
+            new("REPLICAOF", "NO", "ONE")
+            start_import(self, old, [node], "--finish").wait_for_line("has a replica that was promoted")
 
     def test_an_import_that_began_at_a_replica_finishes_there(self):
         (master, replica), [node] = self.pair(), self.cluster(1)

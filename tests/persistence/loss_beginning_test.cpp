@@ -121,8 +121,8 @@ TEST_CASE("P3 what damage leaves of a compacted log is no log, and the newest wh
   }
   SUBCASE("no start is left") {
     damage_entry(disk, 40);
-    damage_entry(disk, 57);
-    require_new_beginning(disk, newer);
+    disk.corrupt(snapshot_path(0, newer, 7), 600, "?"); // It would replace that entry.
+    require_new_beginning(disk, older);
   }
   SUBCASE("the newest snapshot is damaged: the one before") {
     damage_entry(disk, 50);
