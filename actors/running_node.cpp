@@ -328,7 +328,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
     log.ample_bytes = (std::uint64_t{2} << 30) * (options.shards ? 1 + 2 * options.shards->options.replicas : 1);
   auto first_log = log;
   first_log.on_cached_writes = [] {
-    logs().info("event=cached_writes why=\"the file system refuses O_DIRECT; writes are as durable, but slower\"");
+    logs().info("event=cached_writes why=\"the file system refuses O_DIRECT, or is btrfs; writes are as durable\"");
   };
   auto store = std::make_shared<log_storage>(files, directory_->log_path(), first_log);
   const auto replicas = options.shards ? open_replicas(files, directory_->path(), log) : nullptr;

@@ -107,6 +107,19 @@ TEST_CASE("Z3: on btrfs a log needs no room for what it has set aside") {
   fill_and_go_on("btrfs", false);
 }
 
+TEST_CASE("direct writes: XFS gets them, and btrfs does not") {
+  for (const std::string kind : {"xfs", "btrfs"}) {
+    const small_file_system disk{kind};
+    if (!disk.is_mounted()) {
+      std::printf("skipped: this test needs root, loop devices and mkfs.%s\n", kind.c_str());
+      return;
+    }
+    const auto target = real_file_system()->open(disk.path() + "/file", open_mode::create);
+    target->use_direct_writes();
+    CHECK(target->has_direct_writes() == (kind == "xfs"));
+  }
+}
+
 TEST_CASE("Z3: on XFS a log whose blocks are shared with a copy outlives a full disk") {
   fill_and_go_on("xfs", true);
 }
