@@ -120,6 +120,8 @@ void log_storage::adopt(recovered_log log) {
   const auto has_its_room = segment->is_overwritten_in_place();
   tail_.take_up(*log.end, std::move(segment));
   supply_.take_stock();
+  if (report_.skipped)
+    supply_.reuse_none_up_to(log.end->segment.number);
   if (!has_its_room) // The next one does. If there is no room for it, this one will do as long as there is some.
     static_cast<void>(roll(0));
 }

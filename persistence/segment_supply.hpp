@@ -53,6 +53,9 @@ public:
   /// After an `io_error` for lack of room, the same segments may be retired again.
   [[nodiscard]] chore retire(std::uint32_t first, std::uint32_t behind);
 
+  /// Segments up to `last` may have bad sectors, so `retire` removes them.
+  void reuse_none_up_to(std::uint32_t last) { suspect_up_to_ = last; }
+
   /// The chore that was given out is done.
   void chore_done();
 
@@ -72,6 +75,7 @@ private:
   std::string directory_;
   std::uint64_t segment_bytes_;
   bool prewrite_;
+  std::uint32_t suspect_up_to_ = 0;
   bool has_spare_ = false;
   /// Between its chores.
   std::shared_ptr<zero_file> unfinished_spare_;

@@ -3,6 +3,7 @@
 #include "bad_sectors.hpp"
 #include "effort.hpp"
 #include "losses.hpp"
+#include "persistence/readable_part.hpp"
 #include "snapshots.hpp"
 
 #include <doctest/doctest.h>
@@ -85,6 +86,12 @@ void damage_something(simulated_disk& disk, bad_sectors& device, std::mt19937_64
   const auto from = path == segments.front() ? segment_header_bytes : 0;
   if (used <= from)
     return;
+  try {
+    const auto head = read_readable(device, segments.front(), 4096);
+    static_cast<void>(decode_segment_header(segments.front(), head.bytes, owner));
+  } catch (const storage_error&) {
+    return; // A header that was skipped has become the first. Such a log must start, but cannot be cut everywhere.
+  }
   const auto at = from + dice() % (used - from);
   if (dice() % 3 == 0 && (path != segments.front() || at >= 4096))
     device.lose(path, at);

@@ -1,5 +1,6 @@
 // Damage to data that a start does not need costs nothing. All other damage is still refused.
 #include "persistence/data_directory.hpp"
+#include "tests/persistence/bad_sectors.hpp"
 #include "tests/persistence/snapshots.hpp"
 
 #include <doctest/doctest.h>
@@ -154,6 +155,18 @@ TEST_CASE("needless damage: beside it, a log is cut only at the damage that matt
           REQUIRE((start == 0 || !log.report().lost));
         }
       }
+}
+
+TEST_CASE("needless damage: a segment with a bad sector is not reused") {
+  const auto disk = log_with_snapshots{}.copy();
+  bad_sectors device{*disk};
+  device.lose(path(1), 8192);
+  log_storage log{device, "d/log", small_segments(log_with_snapshots::bytes_of_segment)};
+  submit(log, {beginning(g0, 1, 90)});
+  run_chores(log);
+  REQUIRE_FALSE(disk->exists(path(1)));
+  for (const auto& name : disk->list("d/log"))
+    CHECK_FALSE_MESSAGE(device.has("d/log/" + name), name);
 }
 
 TEST_CASE("needless damage: it stays needless when a new leader replaces the entries after the snapshot") {
