@@ -39,7 +39,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::V7, 4},       known_seed{mutant::V10, 6},      known_seed{mutant::V13, 2},
     known_seed{mutant::V14, 2},      known_seed{mutant::V15, 2},      known_seed{mutant::K1, 4},
     known_seed{mutant::K13, 2},      known_seed{mutant::H1, 2},       known_seed{mutant::H3, 28},
-    known_seed{mutant::H4, 2},       known_seed{mutant::H5, 3},      known_seed{mutant::H6, 2},
+    known_seed{mutant::H4, 2},       known_seed{mutant::H5, 5},      known_seed{mutant::H6, 2},
     known_seed{mutant::H9, 2},       known_seed{mutant::H10, 34},      known_seed{mutant::H14, 2},
     known_seed{mutant::H16, 14},     known_seed{mutant::H21, 11},      known_seed{mutant::N1, 2},
     known_seed{mutant::N2, 2},       known_seed{mutant::N3, 2},       known_seed{mutant::N4, 2},

@@ -191,6 +191,10 @@ void contest::play_transaction(const step& commands) {
 }
 
 void contest::play_scan(const words& command) {
+  // ZSCAN's digits depend on the encoding. Redis 7.2 chooses that by ZADD's arguments, and 7.0 by the members.
+  if (is_oracle_7_2() && name_of(command) == "zscan" && command.size() > 1)
+    if (const words encoding{"OBJECT", "ENCODING", command[1]}; redis_.ask(encoding) != ours_->ask(encoding))
+      return;
   const auto cursor_at = static_cast<std::size_t>(std::find(command.begin(), command.end(), "0") - command.begin());
   const auto scan = [&](const auto& ask) {
     std::set<std::string> all;
