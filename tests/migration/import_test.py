@@ -450,7 +450,7 @@ class AnnouncedNames(Case):
 
 class SourceFailover(Case):
     def pair(self):
-        old = self.source()
+        old = self.source("--repl-ping-replica-period", 3600)  # After a promotion, even a PING parts the streams.
         new = self.source("--replicaof", "127.0.0.1", old.port)
         old("INCR", "n")
         wait_for(lambda: new("EXISTS", "n") and "state=online" in old.info("slave0"), "the replica")
@@ -774,7 +774,8 @@ class PromotedReplica(Case):
         replica("REPLICAOF", "NO", "ONE")
         master("SET", "late", 1)
         wait_for(lambda: node("EXISTS", "late"), "the write")
-        start_import(self, replica, [node]).require_end(1, "lacks writes that the cluster has", "must begin again")
+        start_import(self, replica, [node]).require_end(
+            1, "lacks writes that the cluster has", "troupe backup", "must begin again")
 
 
 class Secured(Case):

@@ -252,7 +252,9 @@ private:
         throw must_begin_again{address
                                + " is another source than the cluster has followed, or it has restarted; check --from"};
       if (each.history != source.history && each.offset >= source.former_end)
-        throw must_begin_again{address + " was promoted or restarted, and lacks writes that the cluster has imported"};
+        throw must_begin_again{
+            address + " was promoted or restarted, and lacks writes that the cluster has imported, or at least pings. "
+            + "The cluster may hold their last copy, so first save it with troupe backup"};
     }
     return std::ranges::min(positions, {}, &source_position::offset);
   }
