@@ -124,10 +124,11 @@ TEST_CASE("needless damage: beside it, a log is cut only at the damage that matt
   auto options = small_segments(log_with_snapshots::bytes_of_segment);
   options.may_lose = true;
   REQUIRE(sound.find(54).first == sound.find(75).first);
-  for (const auto [needless, needed] : {std::array{20U, 75U}, {20U, 100U}, {54U, 75U}})
+  for (const auto damaged : {std::array{20U, 75U}, {20U, 100U}, {54U, 75U}})
     for (const auto before_text : {0U, 40U, 4096U}) // In the payload, in the header, and as an unreadable block.
       for (int failing = 1, calls = 1; failing <= calls; ++failing) {
-        INFO("entries ", needless, " and ", needed, ", ", before_text, " bytes before the text, call ", failing);
+        const auto [needless, needed] = damaged;
+        INFO("entries ", damaged[0], " and ", damaged[1], ", ", before_text, " bytes before the text, call ", failing);
         const auto disk = sound.copy();
         flip_bit_at(*disk, path(sound.find(needed).first), sound.find(needed).second);
         if (const auto place = sound.find(needless); before_text == 4096)
