@@ -48,7 +48,7 @@ TEST_CASE("disk trouble: no room for an arriving snapshot is a full disk, until 
   fill_up_to(three, disks, late, 1 << 20);
   three.start(late);
   await_disk_full(three, late, true);
-  CHECK(has_logged(three, late, "event=snapshot_not_received"));
+  CHECK(comes_true([&] { return has_logged(three, late, "event=snapshot_not_received"); })); // Logging is asynchronous.
   disks.empty(late);
   await_disk_full(three, late, false);
   CHECK(comes_true([&] { return has_logged(three, late, "event=snapshot_installed"); }));
