@@ -88,24 +88,29 @@ std::shared_ptr<storage> replica_directory::create(group_id group, const std::ve
   auto next = list_;
   next.highest = std::max(next.highest, group);
   next.replicas[group] = members;
-  // Half a replica would take what space there is. One that the list on disk names is whole, and must stay.
-  const auto remove_unfinished = [&] {
-    if (files_.exists(path) && !read_list(files_, data_directory_).replicas.contains(group))
-      remove_files(path);
-  };
-  remove_unfinished();
+  finish_removals();
   try {
     auto made = make_(group, path, options);
     save(std::move(next));
     return made;
   } catch (const io_error& failure) {
-    if (failure.is_lack_of_room())
-      remove_unfinished();
+    if (!failure.is_lack_of_room())
+      throw;
+    if (read_list(files_, data_directory_).replicas.contains(group))
+      unfinished_ = group;
+    else
+      unlisted_.push_back(group);
+    unless_full([this] { finish_removals(); }); // Half a replica would take what space there is.
     throw;
   }
 }
 
 void replica_directory::remove(group_id group) {
+  unlist(group);
+  finish_removals();
+}
+
+void replica_directory::unlist(group_id group) {
   auto next = list_;
   next.replicas.erase(group);
   const auto path = path_of(data_directory_, group);
@@ -116,10 +121,12 @@ void replica_directory::remove(group_id group) {
   unless_full([&] { files_.sync_directory(path); });
   save(std::move(next));
   unlisted_.push_back(group);
-  finish_removals();
 }
 
 void replica_directory::finish_removals() {
+  if (unfinished_)
+    unlist(*unfinished_);
+  unfinished_.reset();
   for (; !unlisted_.empty(); unlisted_.pop_back())
     remove_files(path_of(data_directory_, unlisted_.back()));
   if (const auto room = list_reserve_path(data_directory_); !files_.exists(room))

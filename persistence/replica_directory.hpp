@@ -41,7 +41,7 @@ public:
   [[nodiscard]] std::shared_ptr<storage> create(group_id group, const std::vector<group_member>& members);
   /// Unlists a replica, and then removes its files. Its storage must be closed.
   void remove(group_id group);
-  /// Removes the files that `remove` has left for lack of space. Then sets space aside for the next `remove`.
+  /// Removes what `create` and `remove` have left for lack of space. Then sets space aside for the next `remove`.
   void finish_removals();
 
   /// Reads the list, and changes nothing.
@@ -50,6 +50,7 @@ public:
   [[nodiscard]] static std::string path_of(const std::string& data_directory, group_id group);
 
 private:
+  void unlist(group_id group);
   void save(replica_list next);
   void remove_files(const std::string& path);
 
@@ -58,7 +59,8 @@ private:
   log_options log_;
   storage_maker make_;
   replica_list list_;
-  std::vector<group_id> unlisted_; ///< Their files are still there.
+  std::vector<group_id> unlisted_;     ///< Their files are still there.
+  std::optional<group_id> unfinished_; ///< Its `create` has failed, but the list on disk may name it.
 };
 
 } // namespace troupe

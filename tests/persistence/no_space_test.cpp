@@ -88,6 +88,28 @@ TEST_CASE("no space: a replica is created in the end, whichever calls have faile
   }
 }
 
+TEST_CASE("no space: a replica that was not created leaves nothing behind, whichever calls have failed") {
+  bool is_created = false;
+  for (int first = 0; !is_created; ++first) {
+    for (int second = first; second < first + 12; ++second) {
+      INFO("calls ", first, " and ", second);
+      simulated_disk disk{1};
+      replica_directory replicas{disk, "d", small_segments()};
+      int call = -1;
+      disk.on_call(without_space(disk, [&](const std::string&) { return ++call == first || call == second; }));
+      if (if_room([&] { static_cast<void>(replicas.create(g1, {{peer_id{1}}})); })) {
+        is_created = call < first;
+        continue;
+      }
+      disk.on_call({});
+      replicas.finish_removals();
+      CHECK_FALSE(disk.exists("d/groups/1"));
+      disk.crash_losing_all();
+      CHECK(replica_directory::read_list(disk, "d") == replica_list{});
+    }
+  }
+}
+
 TEST_CASE("no space: a replica is deleted from a disk without a free byte, whichever call fails once") {
   for (int failing = 0; failing < 20; ++failing) {
     CAPTURE(failing);
