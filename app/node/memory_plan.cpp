@@ -20,6 +20,12 @@ bool has_limit(const memory_report& node) {
   return node.limit > 0 && node.groups > 0;
 }
 
+/// Returns the group's growth at the time of the voter's report.
+std::int64_t reported_growth(const memory_report& voter, const memory_account& own) {
+  const auto replica = std::ranges::find(voter.replicas, own.group, &replica_size::group);
+  return replica != voter.replicas.end() ? replica->growth : own.growth;
+}
+
 /// What one voter grants one of its groups.
 struct voter_grant {
   std::int64_t budget = 0;
@@ -44,6 +50,11 @@ std::int64_t share_of_reserve(const memory_report& of) {
   return std::max<std::int64_t>(of.limit / reserve_part / of.groups, 1);
 }
 
+/// Returns the size of the data at which eviction ends.
+std::int64_t kept_bytes(const memory_report& of) {
+  return of.limit - 2 * of.limit / reserve_part;
+}
+
 voter_grant grant_of_cache(const memory_report& of, std::uint64_t group, std::int64_t usual_margin) {
   // Evicting groups get no budget on top. They take that half of the margin here instead, so that larger values fit.
   voter_grant grant{of.is_backstop ? memory_limits::unbounded : share_of_free(of),
@@ -51,7 +62,7 @@ voter_grant grant_of_cache(const memory_report& of, std::uint64_t group, std::in
                     of.limit - of.used + of.live_bytes};
   if (of.wanting_group == group && of.used + of.wanted <= of.limit) // All that the waiting write needs is free.
     grant.budget += of.wanted;
-  if (const auto kept = of.limit - 2 * of.limit / reserve_part; grant.margin >= kept)
+  if (const auto kept = kept_bytes(of); grant.margin >= kept)
     grant.capacity = std::min(grant.capacity, kept); // A larger value would cost all keys, and its own.
   if (of.most_budget != 0)                           // Eviction must promise no budget that the system would not bear.
     grant.capacity = std::min(grant.capacity, std::max<std::int64_t>(of.most_budget, 0) + grant.margin);
@@ -135,12 +146,10 @@ memory_limits plan_limits(const memory_account& own, std::span<const memory_repo
   for (const auto& each : voters) {
     if (!has_limit(each))
       continue;
-    const auto its = std::ranges::find(each.replicas, own.group, &replica_size::group);
     const auto grant = cache != nullptr ? grant_of_cache(each, own.group, eviction.usual_margin)
                                         : grant_of_store(each, eviction.usual_margin);
     const bool is_first = planned.limit == 0;
-    planned.most_growth =
-        std::min(planned.most_growth, (its != each.replicas.end() ? its->growth : own.growth) + grant.budget);
+    planned.most_growth = std::min(planned.most_growth, reported_growth(each, own) + grant.budget);
     planned.margin = is_first ? grant.margin : std::min(planned.margin, grant.margin);
     planned.capacity = std::min(planned.capacity, std::max(grant.capacity, least_entry_budget));
     planned.limit = is_first ? each.limit : std::min(planned.limit, each.limit);
@@ -152,6 +161,14 @@ memory_limits plan_limits(const memory_account& own, std::span<const memory_repo
     planned.overdraft = eviction.is_exhausted && !others_evict ? 0 : planned.margin;
   }
   return planned;
+}
+
+std::int64_t plan_eviction_threshold(const memory_account& own, std::span<const memory_report> voters) {
+  auto threshold = memory_limits::unbounded;
+  for (const auto& each : voters)
+    if (has_limit(each))
+      threshold = std::min(threshold, reported_growth(each, own) + kept_bytes(each) - each.used - each.wanted);
+  return threshold;
 }
 
 std::int64_t plan_session_growth(const memory_account& own, const memory_limits& planned, std::int64_t session_bytes,

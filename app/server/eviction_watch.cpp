@@ -66,6 +66,11 @@ void eviction_watch::note_account(const memory_account& account) {
   limit_writers();
 }
 
+void eviction_watch::set_threshold(std::uint64_t group, std::int64_t threshold) {
+  if (const auto found = groups_.find(group); found != groups_.end())
+    found->second.threshold = threshold;
+}
+
 bool eviction_watch::is_exhausted(std::uint64_t group) const {
   const auto found = groups_.find(group);
   return found != groups_.end() && found->second.is_exhausted;
@@ -108,7 +113,7 @@ void eviction_watch::begin_round(group_record& group) {
   const auto& account = group.account;
   const auto reserve = account.limits.reserve;
   // After a restart, the account has the former flags' policy until the leader renews it.
-  if (reserve <= 0 || account.budget() >= reserve || node_.settings.now().policy == kv::eviction_policy::noeviction) {
+  if (!group.needs_eviction() || node_.settings.now().policy == kv::eviction_policy::noeviction) {
     group.is_exhausted = false;
     group.spared_rounds = 0;
     return;
@@ -193,9 +198,9 @@ std::int64_t eviction_watch::wanted_budget(const group_record& group) const {
 void eviction_watch::choose(group_record& group) {
   auto candidates = std::exchange(group.candidates, {});
   group.is_exhausted = candidates.empty() && !group.has_failed;
-  if (!group.is_budget_confirmed || group.account.budget() >= group.account.limits.reserve)
+  if (!group.is_budget_confirmed || !group.needs_eviction())
     return;
-  const auto wanted = wanted_budget(group);
+  const auto wanted = std::min(wanted_budget(group), group.account.limits.most_growth - group.threshold);
   std::ranges::stable_sort(candidates, std::greater{}, [](const stored_candidate& each) { return each.key.score; });
   // A small shard names even its best keys. So only the worse half may go, and a further round takes the rest.
   // The last key is the group's best. If it is large, the other groups first get some renewals to evict instead.
@@ -220,7 +225,7 @@ void eviction_watch::choose(group_record& group) {
       submit(group, store, operation::command, commands::evict_entry(wanted, left.first(count)));
       left = left.subspan(count);
     }
-  if (group.awaited == 0 && !group.is_exhausted && group.account.budget() < group.account.limits.reserve)
+  if (group.awaited == 0 && !group.is_exhausted)
     group.has_failed = true;
 }
 

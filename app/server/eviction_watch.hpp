@@ -29,6 +29,8 @@ public:
   void note_statistics();
   /// A replica of this node has reported its account.
   void note_account(const memory_account& account);
+  /// The group evicts only its growth above `threshold`: see `plan_eviction_threshold`.
+  void set_threshold(std::uint64_t group, std::int64_t threshold);
   /// Takes the outcomes of `own_eviction`.
   void receive(const operation_outcome& ended);
   /// Decides whether writers wait: for eviction, or for the data groups' first limits. Call it when the level is new.
@@ -44,6 +46,7 @@ private:
   };
   struct group_record {
     memory_account account;
+    std::int64_t threshold = -memory_limits::unbounded;
     std::uint64_t round = 0; ///< The number of the last one.
     std::size_t awaited = 0; ///< Its operations that have not ended.
     bool is_sampling = false;
@@ -57,6 +60,10 @@ private:
     std::vector<stored_candidate> candidates;
     std::optional<instant> overdrawn_since; ///< Set while it is far past its budget.
     std::int64_t overdrawn_ceiling = 0;     ///< Its `most_growth` then.
+
+    [[nodiscard]] bool needs_eviction() const {
+      return account.limits.reserve > 0 && account.budget() < account.limits.reserve && account.growth > threshold;
+    }
   };
 
   /// A time in which writers have outrun eviction.

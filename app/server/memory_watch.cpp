@@ -106,10 +106,16 @@ void memory_watch::note_status() {
 // Writers set the pace of renewals, so they cannot outrun them on a slow machine.
 bool memory_watch::note_shrinking(const memory_account& account) {
   const auto own = node_.memory.find(peer_id{node_.home.node});
+  if (own == node_.memory.end())
+    return false;
+  // A cache's group needs a renewal once it is down to its reserve, unless eviction restores that.
+  if (const auto reserve = account.limits.reserve; reserve > 0
+      && (account.budget() >= reserve || account.growth > plan_eviction_threshold(account, {&own->second, 1})))
+    return false;
   const auto has_grown = [&](const replica_size& measured) {
     return measured.group == account.group && account.growth - measured.growth > account.budget() / 8;
   };
-  const bool is_due = own != node_.memory.end() && std::ranges::any_of(own->second.replicas, has_grown);
+  const bool is_due = std::ranges::any_of(own->second.replicas, has_grown);
   is_report_urgent_ = is_report_urgent_ || is_due;
   return is_due;
 }
@@ -469,6 +475,7 @@ void memory_watch::renew(const known_group& group) {
           || std::ranges::count(group.voters, peer_id{node_.home.node}) == 0))
     return;
   const auto reports = reports_of(group);
+  eviction_.set_threshold(group.id, plan_eviction_threshold(account, reports));
   auto planned = plan_limits(account, reports,
                              {node_.settings.now().policy, eviction_.is_exhausted(group.id), node_.memory_margin});
   planned.most_session_growth = plan_session_growth(

@@ -24,8 +24,8 @@ namespace troupe::resp {
 class memory_watch {
 public:
   /// All arguments must outlive it.
-  memory_watch(const gauges& measures, node_state& node, timers& alarms, store_upkeep& upkeep,
-               const eviction_watch& eviction, server_output& out)
+  memory_watch(const gauges& measures, node_state& node, timers& alarms, store_upkeep& upkeep, eviction_watch& eviction,
+               server_output& out)
       : gauges_{measures}, node_{node}, timers_{alarms}, upkeep_{upkeep}, eviction_{eviction}, out_{out} {}
 
   /// Returns whether `maxmemory` has changed since the last `begin_check`.
@@ -83,7 +83,7 @@ private:
   node_state& node_;
   timers& timers_;
   store_upkeep& upkeep_;
-  const eviction_watch& eviction_;
+  eviction_watch& eviction_;
   server_output& out_;
 
   std::uint64_t limit_ = 0;   ///< `maxmemory`, in bytes; 0: none.

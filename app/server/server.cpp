@@ -570,7 +570,7 @@ void server::handle(store_id /*store*/, const commands::account_changed& change)
   if (reserve > 0)
     eviction_.note_account(change.account);
   // New limits divide a large write's excess among the groups, before its own has evicted all of it.
-  if (reserve > 0 ? node_.shards && change.account.budget() < -reserve : memory_.note_shrinking(change.account))
+  if (memory_.note_shrinking(change.account) || (reserve > 0 && node_.shards && change.account.budget() < -reserve))
     check_memory();
 }
 

@@ -48,7 +48,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::N21, 13},     known_seed{mutant::N22, 5},      known_seed{mutant::D13, 3},
     known_seed{mutant::D14, 2},      known_seed{mutant::H18, 7},      known_seed{mutant::H32, 5},
     known_seed{mutant::H33, 6},      known_seed{mutant::M1, 2},      known_seed{mutant::N15, 2},
-    known_seed{mutant::N16, 2},      known_seed{mutant::N17, 2},      known_seed{mutant::N18, 2},      known_seed{mutant::N20, 2},
+    known_seed{mutant::N16, 2},      known_seed{mutant::N17, 2},      known_seed{mutant::N18, 2},      known_seed{mutant::N20, 3},
 };
 
 } // namespace troupe

@@ -90,6 +90,45 @@ TEST_CASE("A leader evicts from 95 to 90 percent of the limit") {
   CHECK(one.core.node().evicted_keys + one.store.size() == static_cast<std::uint64_t>(one.written));
 }
 
+namespace {
+
+/// A leader with 20 keys. Its follower has `used` bytes, and divides what is free among eight groups.
+struct leader_with_small_share : evicting_leader {
+  explicit leader_with_small_share(std::int64_t used) : evicting_leader{"allkeys-lru"} {
+    fill(20);
+    measure();
+    core.node().members = membership::of(configuration::of({peer_id{1}, peer_id{2}}));
+    auto follower = core.node().memory.at(peer_id{1});
+    follower.used = follower.live_bytes = used;
+    follower.groups = 8;
+    step(event::memory_reported{{{peer_id{2}, follower}}});
+    ask("");
+    REQUIRE(store.state().account.budget() < 80'000);
+  }
+};
+
+} // namespace
+
+TEST_CASE("A group that has used its share of the free memory gets a renewal at once, and evicts nothing") {
+  leader_with_small_share one{500'000};
+  const auto questions = one.questions;
+  REQUIRE(one.ask("SETRANGE large 79999 x") == ":80000\r\n");
+  CHECK(one.questions == questions + 1);
+  one.step(one.figures());
+  one.step(node_status{});
+  one.ask("");
+  CHECK(one.ask("SET next v") == "+OK\r\n");
+  CHECK(one.store.size() == 22);
+}
+
+TEST_CASE("A group far past its share evicts only what a voter holds above 90 percent") {
+  leader_with_small_share one{800'000};
+  const auto before = one.live();
+  REQUIRE(one.await("SETRANGE large 124999 x") == ":125000\r\n");
+  CHECK(one.live() <= before + 100'000);
+  CHECK(one.live() > before + 85'000);
+}
+
 TEST_CASE("A leader without a policy chooses no keys by the one that its log still has") {
   evicting_leader one{"allkeys-lru"};
   one.fill(85);
