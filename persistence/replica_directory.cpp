@@ -96,10 +96,8 @@ std::shared_ptr<storage> replica_directory::create(group_id group, const std::ve
   } catch (const io_error& failure) {
     if (!failure.is_lack_of_room())
       throw;
-    if (read_list(files_, data_directory_).replicas.contains(group))
-      unfinished_ = group;
-    else
-      unlisted_.push_back(group);
+    is_unlisting_due_ = read_list(files_, data_directory_).replicas.contains(group);
+    unlisted_.push_back(group);
     unless_full([this] { finish_removals(); }); // Half a replica would take what space there is.
     throw;
   }
@@ -107,6 +105,7 @@ std::shared_ptr<storage> replica_directory::create(group_id group, const std::ve
 
 void replica_directory::remove(group_id group) {
   unlist(group);
+  unlisted_.push_back(group);
   finish_removals();
 }
 
@@ -120,13 +119,12 @@ void replica_directory::unlist(group_id group) {
   discard_file(files_, reserve_path(path));
   unless_full([&] { files_.sync_directory(path); });
   save(std::move(next));
-  unlisted_.push_back(group);
+  is_unlisting_due_ = false;
 }
 
 void replica_directory::finish_removals() {
-  if (unfinished_)
-    unlist(*unfinished_);
-  unfinished_.reset();
+  if (is_unlisting_due_)
+    unlist(unlisted_.back());
   for (; !unlisted_.empty(); unlisted_.pop_back())
     remove_files(path_of(data_directory_, unlisted_.back()));
   if (const auto room = list_reserve_path(data_directory_); !files_.exists(room))

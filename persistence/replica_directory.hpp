@@ -59,8 +59,8 @@ private:
   log_options log_;
   storage_maker make_;
   replica_list list_;
-  std::vector<group_id> unlisted_;     ///< Their files are still there.
-  std::optional<group_id> unfinished_; ///< Its `create` has failed, but the list on disk may name it.
+  std::vector<group_id> unlisted_; ///< Their files are still there.
+  bool is_unlisting_due_ = false;  ///< A `create` has failed late, so the list on disk may name the last of them.
 };
 
 } // namespace troupe

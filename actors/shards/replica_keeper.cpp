@@ -168,10 +168,11 @@ private:
       return;
     guarded([this] {
       auto& directory = *parts_.directory;
-      directory.finish_removals();
+      unless_full([&] { directory.finish_removals(); }); // It may free space for a deletion, or need one.
       for (const auto& [group, members] : std::map{directory.list().replicas})
         if (is_deleted(group))
           replicas_.contains(group) ? send(replicas_.at(group).peer, stop_peer{}) : remove(group);
+      directory.finish_removals();
       for (const auto& [id, group] : map_->groups)
         if (is_member(group)
             && (TROUPE_MUTANT(recreates_deleted_replica) ? !directory.list().replicas.contains(id)
