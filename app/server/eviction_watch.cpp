@@ -67,8 +67,14 @@ void eviction_watch::note_account(const memory_account& account) {
 }
 
 void eviction_watch::set_threshold(std::uint64_t group, std::int64_t threshold) {
-  if (const auto found = groups_.find(group); found != groups_.end())
-    found->second.threshold = threshold;
+  const auto found = groups_.find(group);
+  if (found == groups_.end())
+    return;
+  auto& record = found->second;
+  const bool needed_eviction = record.needs_eviction();
+  record.threshold = threshold;
+  if (!needed_eviction && record.needs_eviction())
+    begin_round(record);
 }
 
 bool eviction_watch::is_exhausted(std::uint64_t group) const {

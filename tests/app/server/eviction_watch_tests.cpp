@@ -98,12 +98,15 @@ struct leader_with_small_share : evicting_leader {
     fill(20);
     measure();
     core.node().members = membership::of(configuration::of({peer_id{1}, peer_id{2}}));
+    report_follower(used);
+    REQUIRE(store.state().account.budget() < 80'000);
+  }
+  void report_follower(std::int64_t used) {
     auto follower = core.node().memory.at(peer_id{1});
     follower.used = follower.live_bytes = used;
     follower.groups = 8;
     step(event::memory_reported{{{peer_id{2}, follower}}});
     ask("");
-    REQUIRE(store.state().account.budget() < 80'000);
   }
 };
 
@@ -127,6 +130,13 @@ TEST_CASE("A group far past its share evicts only what a voter holds above 90 pe
   REQUIRE(one.await("SETRANGE large 124999 x") == ":125000\r\n");
   CHECK(one.live() <= before + 100'000);
   CHECK(one.live() > before + 85'000);
+}
+
+TEST_CASE("A group without budget evicts as soon as a voter reports that its other groups have filled it") {
+  leader_with_small_share one{500'000};
+  REQUIRE(one.ask("SETRANGE large 79999 x") == ":80000\r\n");
+  one.report_follower(1'000'000);
+  CHECK(one.store.size() < 21);
 }
 
 TEST_CASE("A leader without a policy chooses no keys by the one that its log still has") {
