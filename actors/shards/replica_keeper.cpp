@@ -168,7 +168,8 @@ private:
       return;
     guarded([this] {
       auto& directory = *parts_.directory;
-      unless_full([&] { directory.finish_removals(); }); // It may free space for a deletion, or need one.
+      // Unfinished removals and new deletions may each need the space that the others free.
+      unless_full([&] { directory.finish_removals(); });
       for (const auto& [group, members] : std::map{directory.list().replicas})
         if (is_deleted(group))
           replicas_.contains(group) ? send(replicas_.at(group).peer, stop_peer{}) : remove(group);

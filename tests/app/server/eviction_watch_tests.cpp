@@ -132,6 +132,13 @@ TEST_CASE("A group far past its share evicts only what a voter holds above 90 pe
   CHECK(one.live() > before + 85'000);
 }
 
+TEST_CASE("A group asks for a renewal at once if eviction down to 90 percent leaves it no budget") {
+  leader_with_small_share one{400'000};
+  const auto questions = one.questions;
+  REQUIRE(one.ask("SETRANGE large 719999 x") == ":720000\r\n"); // Its own node passes 90 %, too.
+  CHECK(one.questions == questions + 1);
+}
+
 TEST_CASE("A group without budget evicts as soon as a voter reports that its other groups have filled it") {
   leader_with_small_share one{500'000};
   REQUIRE(one.ask("SETRANGE large 79999 x") == ":80000\r\n");
