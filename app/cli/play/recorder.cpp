@@ -3,6 +3,7 @@
 #include "actors/peer/peer.hpp"
 #include "actors/replicator/replicator.hpp"
 #include "messages/node_events.hpp"
+#include "messages/text.hpp"
 
 #include <caf/detail/pretty_type_name.hpp>
 #include <spdlog/fmt/fmt.h>

@@ -1,6 +1,7 @@
 #include "app/cli/play/session.hpp"
 
 #include "actors/peer/validate.hpp"
+#include "messages/text.hpp"
 #include "stage/report/finding.hpp"
 #include "stage/simulation.hpp"
 
