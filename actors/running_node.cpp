@@ -27,6 +27,14 @@ constexpr auto look_for_room_every = std::chrono::milliseconds{500};
 /// A leader that has removed itself needs a moment to answer what it took.
 constexpr auto end_after_removal = std::chrono::milliseconds{500};
 
+/// Returns the cause if the other nodes cannot reach `listen`. Looks names up.
+std::string warn_if_on_loopback(const endpoint& listen, const std::map<peer_id, endpoint>& others) {
+  auto why = check_loopback_name(listen, others);
+  if (!why.empty())
+    logs().warn("event=listens_on_loopback why={}", in_log_quotes(why));
+  return why;
+}
+
 using keeper_actor =
     link_listener::extend<caf::reacts_to<members_committed>, caf::reacts_to<store_promise>, caf::reacts_to<link_due>>;
 
@@ -34,8 +42,10 @@ using keeper_actor =
 /// because it writes to disk once per start of a peer.
 class identity_keeper : public keeper_actor::base {
 public:
-  identity_keeper(caf::actor_config& config, std::shared_ptr<data_directory> directory, node_end_handler on_end)
-      : keeper_actor::base{config}, directory_{std::move(directory)}, on_end_{std::move(on_end)} {
+  identity_keeper(caf::actor_config& config, std::shared_ptr<data_directory> directory, node_end_handler on_end,
+                  endpoint listen)
+      : keeper_actor::base{config}, directory_{std::move(directory)}, on_end_{std::move(on_end)},
+        listen_{std::move(listen)} {
     watch_exceptions(*this);
   }
 
@@ -99,6 +109,9 @@ private:
     if (const auto* own = members.find(directory_->identity().node); own && before && own->address != before->address)
       logs().warn("event=moved address={0} remedy=\"restart this node with --listen {0}\"", own->address);
     directory_->remember_members(members);
+    for (const auto& [id, each] : members.members)
+      if (const auto address = parse_endpoint(each.address); address && each.is_invited())
+        warn_if_on_loopback(listen_, {{id, *address}});
     const auto ids = members.ids();
     logs().info("event=members version={} voters={} old_voters={} learners={}", members.version, listed(ids.incoming),
                 listed(ids.outgoing), listed(ids.learners));
@@ -138,6 +151,7 @@ private:
 
   std::shared_ptr<data_directory> directory_;
   node_end_handler on_end_;
+  endpoint listen_;
   std::map<peer_id, peer_identified> unnoted_;
   std::optional<membership> unnoted_members_;
   std::optional<store_promise> unnoted_promise_;
@@ -202,7 +216,7 @@ void log_damage(peer_id self, const recovery_report& report) {
     logs().error("peer={} event=log_lost {} why={}", self.value(), lost_in_words(report),
                  in_log_quotes(report.lost->cause.reason()));
   if (report.skipped)
-    logs().warn("peer={} event=damage_skipped file={} offset={} why=\"a snapshot replaces these records\" "
+    logs().warn("peer={} event=damage_skipped file={} offset={} why=\"the damaged data is not needed\" "
                 "remedy=\"check the disk; nothing is lost\"",
                 self.value(), report.skipped->file(), report.skipped->offset().value_or(0));
   if (report.healed_votes + report.healed_hints > 0)
@@ -278,7 +292,7 @@ membership running_node::open_directory(file_system& files, node_options& option
   if (options.ticket)
     founders = noted ? noted->members : std::vector{options.self};
   directory_ = std::make_shared<data_directory>(files, options.data_directory, options.cluster, options.self, founders,
-                                                options.fresh_uuid);
+                                                options.fresh_uuid, options.unused_boot);
   if (options.ticket)
     take_ticket(*directory_, *options.ticket);
   auto members = directory_->changed_members();
@@ -338,13 +352,15 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   if (options.shards)
     check_and_record_layouts(files, directory_->path() + "/shard-layout", *options.shards->factory->make(0),
                              used_version, options.shards->factory->highest_program_version());
+  if (replicas)
+    replicas->open_all();
+  if (options.unused_boot != nullptr) // The logs have found space, and now the peers learn of this boot.
+    *options.unused_boot = 0;
 
   auto remotes = options.peers;
   remotes.erase(options.self);
-  const auto unreachable = check_loopback_name(options.listen, remotes);
-  if (!unreachable.empty())
-    logs().warn("event=listens_on_loopback why={}", in_log_quotes(unreachable));
-  keeper_ = system_.spawn<identity_keeper, caf::detached>(directory_, on_end);
+  const auto unreachable = warn_if_on_loopback(options.listen, remotes);
+  keeper_ = system_.spawn<identity_keeper, caf::detached>(directory_, on_end, options.listen);
 
   link_options link;
   link.me = {options.cluster,    options.self,         directory_->uuid(), directory_->boot(),

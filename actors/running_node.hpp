@@ -46,6 +46,7 @@ struct node_options {
   /// Gives the start id, and on first use the data directory's identity. The caller draws it anew for each start:
   /// nothing here draws random numbers.
   uuid fresh_uuid;
+  std::uint64_t* unused_boot = nullptr; ///< For a start that may be retried: see `data_directory`.
   /// The highest feature level that the node supports: from 1 to `highest_feature_level`, with its version.
   versioned_level max_feature_level = 1;
   /// The node wants this level at once. If it founds its cluster in this start, it wants the highest that it supports.

@@ -224,7 +224,7 @@ std::string holder_of(file_system& files, const std::string& lock_path) {
 } // namespace
 
 data_directory::data_directory(file_system& files, std::string path, std::string cluster, peer_id node,
-                               std::vector<peer_id> members, const troupe::uuid& fresh_uuid)
+                               std::vector<peer_id> members, const troupe::uuid& fresh_uuid, std::uint64_t* unused_boot)
     : files_{files}, path_{std::move(path)} {
   if (!is_good_name(cluster))
     throw storage_error{path_,
@@ -253,7 +253,12 @@ data_directory::data_directory(file_system& files, std::string path, std::string
     content_ = {std::move(cluster), node, fresh_uuid, std::move(members), 0, {}, false, false, founding_step::fresh, {}};
   }
   if (!std::exchange(content_.is_refused, false)) {
-    ++content_.boot;
+    if (unused_boot != nullptr && *unused_boot == content_.boot && !content_.start_ids.empty())
+      content_.start_ids.erase(content_.start_ids.begin());
+    else
+      ++content_.boot;
+    if (unused_boot != nullptr)
+      *unused_boot = content_.boot;
     content_.start_ids.insert(content_.start_ids.begin(), start_id_of(fresh_uuid));
     content_.start_ids.resize(std::min(content_.start_ids.size(), start_ids_kept));
   }

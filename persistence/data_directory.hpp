@@ -62,11 +62,13 @@ public:
   /// A refused node keeps its start id. Otherwise a copy that a supervisor keeps restarting would drop the ids that
   /// absent peers check. A node that is still fresh may return with another identity or other members; its directory is
   /// then made anew.
+  /// For the same reason, the tries of one start share `unused_boot`: each takes that boot over with its own start id.
+  /// The caller sets it to 0 at first, and again before a peer can learn of the boot.
   /// Throws `storage_error` if the directory is in use or another cluster's or node's, or its identity is missing or
   /// damaged. Also throws if it was used with other members: a quorum of fewer members may lack committed entries. The
   /// text says what was found, what was expected and what to do.
   data_directory(file_system& files, std::string path, std::string cluster, peer_id node, std::vector<peer_id> members,
-                 const troupe::uuid& fresh_uuid);
+                 const troupe::uuid& fresh_uuid, std::uint64_t* unused_boot = nullptr);
 
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] const std::string& cluster() const { return content_.cluster; }

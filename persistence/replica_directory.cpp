@@ -74,7 +74,14 @@ std::string replica_directory::path_of(const std::string& data_directory, group_
   return data_directory + (group == no_group ? "/log" : "/groups/" + std::to_string(group.value()));
 }
 
+void replica_directory::open_all() {
+  for (const auto& each : list_.replicas)
+    opened_.emplace(each.first, open(each.first));
+}
+
 std::shared_ptr<storage> replica_directory::open(group_id group) {
+  if (auto early = opened_.extract(group))
+    return std::move(early.mapped());
   auto options = log_;
   options.must_exist = true;
   options.may_lose = list_.replicas.at(group).size() >= 3;

@@ -37,6 +37,8 @@ public:
 
   /// Opens a listed replica. A missing log is damage.
   [[nodiscard]] std::shared_ptr<storage> open(group_id group);
+  /// Opens all listed replicas now, so that a start meets their errors early. `open` then hands each out once.
+  void open_all();
   /// Makes an empty log durable, and then lists it. `group` becomes the highest id. Without space, call it again.
   [[nodiscard]] std::shared_ptr<storage> create(group_id group, const std::vector<group_member>& members);
   /// Unlists a replica, and then removes its files. Its storage must be closed.
@@ -59,6 +61,7 @@ private:
   log_options log_;
   storage_maker make_;
   replica_list list_;
+  std::map<group_id, std::shared_ptr<storage>> opened_;
   std::vector<group_id> unlisted_; ///< Their files are still there.
   bool is_unlisting_due_ = false;  ///< A `create` has failed late, so the list on disk may name the last of them.
 };

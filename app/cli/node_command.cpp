@@ -331,13 +331,15 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
 
 // Serves until a signal comes, and ends the process. Throws what `running_node` throws.
 [[noreturn]] void serve(const node_settings& settings, std::uint64_t max_clients, stop_signals& stop,
-                        reloader& changes, std::unique_ptr<http::service>& web) {
+                        reloader& changes, start_tries& tries) {
   node_system_config config;
   caf::put(config.content, std::string{event_loop::io_setting}, settings.io);
   caf::put(config.content, std::string{terminate_setting}, true);
   auto files = real_file_system(); // Outlives every actor that writes.
   caf::actor_system system{config};
   auto options = options_of(settings);
+  options.unused_boot = &tries.unused_boot;
+  auto& web = tries.web;
   if (!web)
     web = start_http(settings, options.credentials);
   options.peer.has_long_evaluations = true;
@@ -430,7 +432,7 @@ exit_code run_node(node_settings settings, const configuration_reader& read_agai
     if (settings.is_pod && !prepare_pod(settings, stop))
       leave(false, settings.logs_as);
     const auto max_clients = make_room_for_clients(settings.max_clients, other_descriptors_of(settings));
-    retry_while_disk_full(settings, stop, [&](auto& web) { serve(settings, max_clients, stop, changes, web); });
+    retry_while_disk_full(settings, stop, [&](auto& tries) { serve(settings, max_clients, stop, changes, tries); });
     leave(false, settings.logs_as);
   } catch (const storage_error& fault) {
     code = exit_code::bad_data;

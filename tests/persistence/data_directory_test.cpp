@@ -90,6 +90,20 @@ TEST_CASE("O3: a copy that is refused and started again and again grows no older
   CHECK(open_in(disk, uuid_of_name("next")).boot() == 2);
 }
 
+TEST_CASE("O3: the tries of one start count as one boot, which a copy from between them does not have") {
+  simulated_disk disk{1};
+  std::uint64_t unused_boot = 0;
+  const auto try_with = [&](const uuid& fresh) {
+    return data_directory{disk, "data/n1", "troupe", peer_id{1}, three, fresh, &unused_boot};
+  };
+  open_in(disk, mine).remember_refusal();
+  CHECK(try_with(other).start_ids() == recent_start_ids{start_id_of(mine)});
+  for (const auto& each : {uuid_of_name("a"), uuid_of_name("b"), uuid_of_name("c")})
+    CHECK(try_with(each).start_ids() == recent_start_ids{start_id_of(each), start_id_of(mine)});
+  unused_boot = 0;
+  CHECK(try_with(other).boot() == 3);
+}
+
 TEST_CASE("a data directory forgets the oldest life when there are too many") {
   simulated_disk disk{1};
   recent_start_ids all;

@@ -95,3 +95,17 @@ TEST_CASE("A node's own name on loopback is reported only if a peer is remote") 
   for (const auto* own : {"far", "0.0.0.0", "127.0.0.1"})
     CHECK(check(own, "far") == "");
 }
+
+TEST_CASE("A node's own name on loopback is reported when a remote member is added") {
+  TROUPE_NEEDS_SMALL_DISKS();
+  const other_hosts hosts{"127.0.0.1 db1\n0.0.0.0 far\n"};
+  real_cluster one{1, {"--insecure"}};
+  auto& self = one.cluster.at(peer_id{1});
+  self.peer.host = "db1";
+  one.start_all();
+  const auto id = one.await_level();
+  const auto is_reported = [&] { return contents(self.log).find("event=listens_on_loopback") != std::string::npos; };
+  CHECK_FALSE(is_reported());
+  const auto reply = one.call(id, {"TROUPE", "MEMBER", "ADD", "2", "far:" + std::to_string(self.peer.port)});
+  CHECK_MESSAGE(comes_true(is_reported), reply.text);
+}

@@ -44,11 +44,11 @@ std::string with_remedy(const storage_error& fault, const node_settings& setting
 }
 
 void retry_while_disk_full(const node_settings& settings, stop_signals& signals,
-                           const std::function<void(std::unique_ptr<http::service>&)>& start) {
-  std::unique_ptr<http::service> web;
+                           const std::function<void(start_tries&)>& start) {
+  start_tries tries;
   for (auto pause = next_pause_for_space({});; pause = next_pause_for_space(pause)) {
     try {
-      return start(web);
+      return start(tries);
     } catch (const io_error& failure) {
       if (const auto noted = sound_identity(settings); !failure.is_lack_of_room() || !noted || !noted->has_log)
         throw;
@@ -56,8 +56,8 @@ void retry_while_disk_full(const node_settings& settings, stop_signals& signals,
                   "directory; the node then starts by itself\"",
                   in_log_quotes(failure.what()));
     }
-    if (web)
-      web->report_full_disk();
+    if (tries.web)
+      tries.web->report_full_disk();
     discard_unfinished_snapshots(settings.data_directory);
     const auto signal = signals.wait(std::chrono::ceil<std::chrono::milliseconds>(pause));
     if (signal && signal->number != SIGHUP)
