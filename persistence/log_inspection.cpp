@@ -89,7 +89,7 @@ private:
     if (const auto& skipped = log.report.skipped)
       complain(log_verdict::torn,
                {skipped->file(), skipped->offset(), std::nullopt,
-                "damaged, but not needed: a snapshot replaces these records, and a start skips them"});
+                "damaged, but not needed: a start skips it, and loses nothing"});
     if (log.report.healed_hints > 0)
       complain(log_verdict::torn,
                {hint_path(log_), std::nullopt, std::nullopt,

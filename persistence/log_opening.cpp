@@ -65,6 +65,7 @@ log_storage::log_storage(file_system& files, std::string directory, log_options 
     hint_.emplace(files_, directory_, options_.identity, log.hint->generation);
     with_reserve(files_, directory_, [&] { hint_->write_again(*log.hint); });
   }
+  with_reserve(files_, directory_, [&] { write_rebuilt_headers(files_, directory_, log); });
   if (auto& lost = report_.lost; lost && lost->loss == 0)
     lost->loss = votes_.declare_loss();
   if (log.end)

@@ -15,6 +15,11 @@ namespace {
 /// The unit a device writes as a whole.
 constexpr std::uint64_t sector_bytes = 512;
 
+constexpr auto bad_header_words = "damaged: the segment's header does not match its checksum";
+
+/// What `find_header` looks at.
+constexpr std::uint64_t front_bytes = segment_header_bytes + record_header_bytes;
+
 /// Is some sector's share of the bytes, which lie at `offset`, all zero, as if that sector had never been written?
 bool lacks_a_sector(std::string_view bytes, std::uint64_t offset) {
   while (!bytes.empty()) {
@@ -83,18 +88,22 @@ std::vector<std::uint32_t> log_reader::find_segments() {
 
 /// The walk goes on in that segment.
 void log_reader::enter_segment(std::uint32_t number, const std::string& path, readable_file& segment) {
-  const auto header = find_header(number, path, segment.front(segment_header_bytes));
+  const auto header = find_header(number, path, segment.front(front_bytes));
   if (!header) {
     // It was whole before the segment had its name. What lies in the segment is lost, from where the log is now.
     const auto reason = segment.unreadable_at() ? "damaged: " + unreadable_words(*segment.unreadable_at())
-                                                : "damaged: the segment's header does not match its checksum";
-    throw damage_at(path, 0, reason, log_.end ? std::optional{missing_records()} : std::nullopt);
+                                                : bad_header_words;
+    throw damage_at(path, 0, reason, missing_records());
+  }
+  if (header->is_rebuilt) {
+    log_.rebuilt_headers.push_back(*header);
+    log_.report.skipped = log_.report.skipped.value_or(damage_at(path, 0, bad_header_words));
   }
   require_next(*header, path);
   enter(*header);
 }
 
-/// The header in a segment; nothing if bits of it went bad, or cannot be read. Throws if the segment is not this log's,
+/// The header in a segment; nothing if it is bad or unreadable, and cannot be rebuilt. Throws if the segment is not this log's,
 /// or not what its name says: that is no damage of bits, but somebody's work. Of `part` only the beginning counts.
 std::optional<segment_header> log_reader::find_header(std::uint32_t number, const std::string& path,
                                                       const readable_part& part) const {
@@ -106,7 +115,7 @@ std::optional<segment_header> log_reader::find_header(std::uint32_t number, cons
   } catch (const storage_error& error) {
     if (error.kind() == damage::none || part.size_bytes < segment_header_bytes)
       throw;
-    return std::nullopt;
+    return rebuild_header(number, part);
   }
   if (header->number != number)
     throw damage_at(path, 0, "is segment " + std::to_string(header->number) + " by its header: renamed or copied");
@@ -117,11 +126,24 @@ std::optional<segment_header> log_reader::find_header(std::uint32_t number, cons
   return header;
 }
 
+/// The first record has the header's lsn and chain, and its salted checksum proves the segment's owner and number.
+std::optional<segment_header> log_reader::rebuild_header(std::uint32_t number, const readable_part& part) const {
+  const auto first = decode_header(std::string_view{part.bytes}.substr(segment_header_bytes), salt_of(owner_, number));
+  if (!first || part.size_bytes != whole_blocks(part.size_bytes))
+    return std::nullopt;
+  return make_header(number, part.size_bytes, first->header.lsn, first->header.chain);
+}
+
+segment_header log_reader::make_header(std::uint32_t number, std::uint64_t size_bytes, std::uint64_t first_lsn,
+                                       std::uint32_t chain) const {
+  return {owner_, number, size_bytes, salt_of(owner_, number), first_lsn, chain, true};
+}
+
 /// Of the segment behind the one the walk is in, which must be there.
 std::optional<segment_header> log_reader::find_next_header() const {
   const auto number = log_.end->segment.number + 1;
   const auto path = find_segment(number);
-  return find_header(number, path, read_readable(files_, path, segment_header_bytes));
+  return find_header(number, path, read_readable(files_, path, front_bytes));
 }
 
 /// Throws unless the segment begins where the one before it ended.
@@ -149,7 +171,8 @@ void log_reader::enter(const segment_header& header) {
 }
 
 lsn_range log_reader::missing_records() const {
-  return {log_.end->next_lsn, std::max(log_.end->next_lsn, durable_)};
+  const auto next = log_.end ? log_.end->next_lsn : 1;
+  return {next, std::max(next, durable_)};
 }
 
 std::optional<bad_record> log_reader::walk(const std::string& path, readable_file& segment) {
@@ -365,14 +388,14 @@ std::uint64_t log_reader::count_good() {
 bool log_reader::read_segment(std::uint32_t number, std::uint32_t last) {
   const auto path = find_segment(number);
   readable_file segment{files_, path};
-  const auto header = find_header(number, path, segment.front(segment_header_bytes));
+  const auto header = find_header(number, path, segment.front(front_bytes));
   try {
     enter_segment(number, path, segment);
   } catch (const storage_error& damaged) {
     const auto next_lsn = log_.end ? log_.end->next_lsn : 1;
     if (!note_damage(damaged) || (header && header->first_lsn <= next_lsn))
       return false;
-    enter(header.value_or(segment_header{owner_, number, segment.size_bytes(), salt_of(owner_, number), next_lsn}));
+    enter(header.value_or(make_header(number, segment.size_bytes(), next_lsn)));
     if (!skip_to_record(segment, segment_header_bytes))
       return true;
   }

@@ -51,6 +51,9 @@ private:
   void enter_segment(std::uint32_t number, const std::string& path, readable_file& segment);
   [[nodiscard]] std::optional<segment_header> find_header(std::uint32_t number, const std::string& path,
                                                           const readable_part& part) const;
+  [[nodiscard]] std::optional<segment_header> rebuild_header(std::uint32_t number, const readable_part& part) const;
+  [[nodiscard]] segment_header make_header(std::uint32_t number, std::uint64_t size_bytes, std::uint64_t first_lsn,
+                                           std::uint32_t chain = 0) const;
   [[nodiscard]] std::optional<segment_header> find_next_header() const;
   void require_next(const segment_header& header, const std::string& path) const;
   void enter(const segment_header& header);

@@ -22,9 +22,11 @@ public:
       files_.rename(draft_of(path_), path_);
       return files_.sync_directory(directory_);
     }
+    if (end_.segment.is_rebuilt && end_.offset == segment_header_bytes) // No record stays to rebuild it from.
+      return replace(encode_segment_header(end_.segment));
     const auto part = read_with_gaps(files_, path_);
     if (part.unreadable_at)
-      return replace(part);
+      return replace(std::string_view{part.bytes}.substr(0, end_.offset));
     const auto used = part.bytes.find_last_not_of('\0') + 1;
     if (used > end_.offset)
       copy(part.bytes);
@@ -57,12 +59,12 @@ private:
   }
 
   /// Nothing is written to a file whose sectors went bad: it is kept, with these, and what is good of it written anew.
-  void replace(const readable_part& part) {
+  void replace(std::string_view good) {
     const auto draft = draft_of(path_);
     with_reserve(files_, directory_, [&] {
       const auto target = files_.open(draft, open_mode::create);
       target->allocate(end_.segment.size_bytes);
-      target->write_at(0, std::string_view{part.bytes}.substr(0, end_.offset));
+      target->write_at(0, good);
       target->sync_data();
     });
     files_.sync_directory(directory_); // Between the two names to come it is all there is.

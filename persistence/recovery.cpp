@@ -31,6 +31,12 @@ void clear_behind(file_system& files, const std::string& path, const log_end& en
   target->sync_data();
 }
 
+void write_rebuilt_headers(file_system& files, const std::string& directory, const recovered_log& log) {
+  for (const auto& each : log.rebuilt_headers)
+    if (const auto path = directory + "/" + segment_name(each.number); files.exists(path)) // A repair may have a draft.
+      files.open(path, open_mode::update)->write_durably(0, encode_segment_header(each));
+}
+
 void undo_torn_write(file_system& files, const std::string& directory, const recovered_log& log, hint_file& hint) {
   const auto& cut = log.report.cut;
   const auto upto = std::max(log.hint->says.clearing, cut ? cut->offset + cut->bytes : 0);

@@ -71,7 +71,7 @@ struct recovery_report {
   std::uint64_t bytes = 0;
   std::optional<torn_tail> cut;
   std::optional<lost_tail> lost;
-  /// The first damage that was skipped, because a snapshot replaces it.
+  /// The first damage that was skipped: records that a snapshot replaces, or a header that was rebuilt.
   std::optional<storage_error> skipped;
   /// For a loss: groups whose log begins anew, and behind which index; 0: it is new.
   std::map<group_id, log_index> begun_anew;
@@ -94,6 +94,7 @@ struct recovered_log {
   std::map<std::uint32_t, std::uint32_t> salts;
   std::optional<found_hint> hint;
   unproven_tail unproven;
+  std::vector<segment_header> rebuilt_headers;
   /// Segments behind the end that are cut off, and are to be set aside.
   std::vector<std::uint32_t> leaving;
   recovery_report report;
@@ -123,8 +124,8 @@ struct recovered_log {
 
 /// Reads what `read_log` refuses, for `cause`, up to the first needed record that is bad or missing, and says so in
 /// `report.lost`. Changes nothing. `may_be_draft`: a start that was cut short may have left the segment with the damage
-/// as what it was to become. Throws `storage_error` if the log cannot end there: its first segment has no header, or
-/// another is missing, or is not what its name says.
+/// as what it was to become. Throws `storage_error` if the log cannot end there: a segment is missing, or is
+/// not what its name says.
 [[nodiscard]] recovered_log read_good_part(file_system& files, const std::string& directory, const disk_identity& owner,
                                            const storage_error& cause, bool may_be_draft);
 
@@ -132,6 +133,9 @@ struct recovered_log {
 /// refuses. The beginning is where the hint says; without one, what is there.
 [[nodiscard]] std::uint64_t count_good_records(file_system& files, const std::string& directory,
                                                const disk_identity& owner);
+
+/// Writes the rebuilt headers over the damaged ones, durably. Call it before a record that they come from is undone.
+void write_rebuilt_headers(file_system& files, const std::string& directory, const recovered_log& log);
 
 /// Puts zeros over a torn last write, durably; also where an earlier start did, and the sync of that may have failed.
 /// The log has a segment, and `hint` is its hint, written again.

@@ -144,36 +144,39 @@ std::unique_ptr<file> make_segment(file_system& files, const std::string& direct
                                    segment_source source) {
   const auto name = directory + "/" + segment_name(header.number);
   auto draft = name + ".tmp";
-  const auto put_header = [&](file& target) {
+  std::unique_ptr<file> segment;
+  const auto put_header = [&] {
     return if_room([&] {
-      target.write_at(0, encode_segment_header(header));
-      target.sync_data();
+      auto target = files.open(draft, open_mode::update);
+      target->write_at(0, encode_segment_header(header));
+      target->sync_data();
       files.rename(draft, name);
+      segment = std::move(target);
     });
   };
   switch (source) {
   case segment_source::prewritten:
     if (!make_draft(files, draft, header.size_bytes, [&](file& target) {
-          return write_zeros(target, 0, header.size_bytes, header.size_bytes)
-              && put_header(*files.open(draft, open_mode::update));
+          return write_zeros(target, 0, header.size_bytes, header.size_bytes) && put_header();
         }))
       return nullptr;
     break;
   case segment_source::allocated:
-    if (!make_draft(files, draft, header.size_bytes, put_header))
+    if (!make_draft(files, draft, header.size_bytes, [&](file&) { return put_header(); }))
       return nullptr;
     break;
   case segment_source::spare:
   case segment_source::reserve:
     // Known by its name only: under any crash it is either still what it was, or a segment with a header.
     draft = source == segment_source::spare ? spare_path(directory) : reserve_path(directory);
-    if (!put_header(*files.open(draft, open_mode::update))) {
+    if (!put_header()) {
       discard_file(files, draft); // It is shared with a copy, or the directory needs its room for the new name.
       return nullptr;
     }
     break;
   }
-  return files.open(name, open_mode::update);
+  unless_full([&] { segment = files.open(name, open_mode::update); }); // So that errors have its new name.
+  return segment;
 }
 
 } // namespace troupe

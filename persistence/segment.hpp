@@ -66,6 +66,8 @@ struct segment_header {
   std::uint64_t first_lsn = 1;
   /// Header checksum of the record before; 0 if there is none.
   std::uint32_t chain = 0;
+  /// Not stored: the header on the disk is damaged, and a reader has made this one.
+  bool is_rebuilt = false;
 };
 
 /// The header's 512 bytes.

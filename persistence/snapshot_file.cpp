@@ -64,8 +64,9 @@ std::uint32_t gather(std::uint32_t whole, std::uint32_t chunk_checksum) {
 
 class snapshot_writer final : public snapshot_sink {
 public:
-  snapshot_writer(file_system& files, std::string path, std::string draft, const snapshot_header& header)
-      : files_{files}, path_{std::move(path)}, draft_{std::move(draft)}, header_bytes_{encode(header)},
+  snapshot_writer(file_system& files, std::string path, std::string draft, const snapshot_header& header,
+                  std::shared_ptr<const void> use)
+      : use_{std::move(use)}, files_{files}, path_{std::move(path)}, draft_{std::move(draft)}, header_bytes_{encode(header)},
         header_checksum_{get_le<std::uint32_t>(header_bytes_.data() + snapshot_checksum_at)}, whole_checksum_{header_checksum_},
         chunk_bytes_{header.chunk_bytes} {
     attempt([this] {
@@ -125,7 +126,7 @@ private:
       static_cast<void>(draft_file->size());
       files_.remove(draft_);
     } catch (...) {
-      // It is in nobody's way: the next start removes it.
+      // The next snapshot or start removes it.
     }
   }
 
@@ -180,6 +181,7 @@ private:
     }
   }
 
+  std::shared_ptr<const void> use_;
   file_system& files_;
   std::string path_;
   std::string draft_; ///< Where it is until it is whole.
@@ -201,10 +203,10 @@ private:
 } // namespace
 
 std::unique_ptr<snapshot_sink> create_snapshot_file(file_system& files, std::string path, std::string draft,
-                                                    const snapshot_header& header) {
+                                                    const snapshot_header& header, std::shared_ptr<const void> use) {
   TROUPE_ASSERT(header.chunk_bytes >= smallest_chunk_bytes && header.chunk_bytes <= largest_chunk_bytes,
                 "a chunk has 512 bytes to 1 MiB");
-  return std::make_unique<snapshot_writer>(files, std::move(path), std::move(draft), header);
+  return std::make_unique<snapshot_writer>(files, std::move(path), std::move(draft), header, std::move(use));
 }
 
 snapshot_file::snapshot_file(file_system& files, std::string path, const disk_identity& owner)

@@ -86,9 +86,10 @@ public:
 /// makes it durable and then gives it its name, as `snapshot_sink` says. Throws, as the sink does, `out_of_space` if
 /// there is no room, and `io_error` for all else; in either case nothing is left of it, and what had the name before is
 /// as it was. (One exception: when the last step of `finish` fails, the sync of the directory, the snapshot may be
-/// there.) `files` must outlive the sink.
+/// there.) `files` must outlive the sink, which holds `use` until it ends.
 [[nodiscard]] std::unique_ptr<snapshot_sink> create_snapshot_file(file_system& files, std::string path,
-                                                                  std::string draft, const snapshot_header& header);
+                                                                  std::string draft, const snapshot_header& header,
+                                                                  std::shared_ptr<const void> use = {});
 
 /// A snapshot that is there.
 class snapshot_file final : public snapshot_reader {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
+#include <set>
 #include <utility>
 
 namespace troupe {
@@ -31,6 +32,24 @@ std::vector<snapshot_name> names_of(file_system& files, const std::string& direc
     if (const auto name = to_snapshot_name(each); name && name->group == group)
       found.push_back(*name);
   return found;
+}
+
+/// Removes the drafts up to the last of `in_use`, but not those. A full disk may have refused that to their writers.
+void discard_abandoned_drafts(file_system& files, const std::string& directory, const std::set<std::uint64_t>& in_use) {
+  for (const auto& name : files.list(directory)) {
+    const auto at = name.find(draft_infix);
+    if (at == name.npos || !name.ends_with(draft_suffix))
+      continue;
+    std::uint64_t number = 0;
+    std::from_chars(name.data() + at + draft_infix.size(), name.data() + name.size(), number);
+    if (number > *in_use.rbegin() || in_use.contains(number))
+      continue;
+    try {
+      files.remove(directory + "/" + name);
+    } catch (const io_error&) {
+      // Another writer has removed it, or the next one will.
+    }
+  }
 }
 
 } // namespace
@@ -138,9 +157,17 @@ chore snapshot_store::removal_below(group_id group, log_index index) const {
 snapshot_write_plan snapshot_store::plan_write(group_id group, const snapshot_mark& at) {
   read_before_.erase(group);
   const auto path = directory_ + "/" + to_file_name({group, at.at});
-  return
-      [&files = files_, path, draft = path + "." + std::to_string(++drafts_) + std::string{draft_suffix},
-       header = snapshot_header{owner_, group, at.at, at.time}] { return create_snapshot_file(files, path, draft, header); };
+  const auto number = std::make_shared<const std::uint64_t>(++drafts_);
+  drafts_in_use_[*number] = number;
+  std::erase_if(drafts_in_use_, [](const auto& each) { return each.second.expired(); });
+  std::set<std::uint64_t> in_use;
+  for (const auto& each : drafts_in_use_)
+    in_use.insert(each.first);
+  return [&files = files_, path, number, in_use, header = snapshot_header{owner_, group, at.at, at.time}] {
+    discard_abandoned_drafts(files, directory_of(path), in_use);
+    const auto draft = path + "." + std::to_string(*number) + std::string{draft_suffix};
+    return create_snapshot_file(files, path, draft, header, number);
+  };
 }
 
 snapshot_read_plan snapshot_store::plan_read(group_id group, log_index index) const {

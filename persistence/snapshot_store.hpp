@@ -86,6 +86,8 @@ private:
   std::string directory_;
   disk_identity owner_;
   std::uint64_t drafts_ = 0;
+  /// By number. A draft is in use while its plan or its sink exists.
+  std::map<std::uint64_t, std::weak_ptr<const void>> drafts_in_use_;
   /// What `read_all` has found, until somebody asks.
   std::map<group_id, found_snapshots> read_before_;
 };

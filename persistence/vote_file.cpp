@@ -196,7 +196,7 @@ std::size_t vote_file::heal() {
 }
 
 void vote_file::write_again() {
-  if (renew(files_, file_, has_unreadable_block_, [this] { create(capacity_); }))
+  if (renew(files_, file_, has_unreadable_block_ || has_bad_header_, [this] { create(capacity_); }))
     return;
   static_cast<void>(heal());
   sync(); // Of every vote there are two good copies before either is written over.
@@ -255,14 +255,16 @@ void vote_file::create(std::size_t capacity) {
   }
 }
 
-void vote_file::read() {
-  const auto [bytes, size_bytes, unreadable_at] = read_with_gaps(files_, path());
-  has_unreadable_block_ = unreadable_at.has_value();
-  if (unreadable_at == 0)
-    throw storage_error{path(), 0, "damaged: the device cannot read the header"};
-  if (bytes.size() < header_bytes || !bytes.starts_with(vote_magic)
-      || !is_sealed(std::string_view{bytes}.substr(0, vote_sector_bytes)))
-    throw storage_error{path(), 0, "damaged: the header does not match its checksum"};
+void vote_file::read_header(std::string_view bytes) {
+  if (bytes.size() < header_bytes || !bytes.starts_with(vote_magic) || !is_sealed(bytes.substr(0, vote_sector_bytes))) {
+    // The size gives the number of slots, if both copies begin where that puts them.
+    capacity_ = (std::max(bytes.size(), header_bytes) - header_bytes) / (copies * vote_sector_bytes);
+    for (std::size_t copy = 0; copy < copies; ++copy)
+      if (capacity_ == 0 || !decode_sector(bytes.substr(offset_of(0, copy), vote_sector_bytes), 0))
+        throw storage_error{path(), 0, "damaged: the header does not match its checksum, or the device cannot read it"};
+    has_bad_header_ = true;
+    return;
+  }
   if (get_le<std::uint32_t>(bytes.data() + 12) > format_version)
     throw storage_error{path(), 0,
                         "written in vote format " + std::to_string(get_le<std::uint32_t>(bytes.data() + 8))
@@ -271,6 +273,12 @@ void vote_file::read() {
                         damage::none};
   require_same_owner(path(), get_identity(bytes.data() + 24), owner_);
   capacity_ = get_le<std::uint32_t>(bytes.data() + 16);
+}
+
+void vote_file::read() {
+  const auto [bytes, size_bytes, unreadable_at] = read_with_gaps(files_, path());
+  has_unreadable_block_ = unreadable_at.has_value();
+  read_header(bytes);
   if (bytes.size() != offset_of(0, copies))
     throw storage_error{path(),
                         "damaged: it has " + std::to_string(bytes.size()) + " bytes, and should have "

@@ -50,7 +50,7 @@ namespace troupe {
 class vote_file {
 public:
   /// Makes the file if it is missing and `may_create`, else reads it. Throws `storage_error` if a term or vote may be
-  /// lost: a missing file, a damaged header, or a slot whose newest generation cannot be known.
+  /// lost: a missing or shortened file, or a slot whose newest generation cannot be known.
   vote_file(file_system& files, std::string directory, disk_identity owner, bool may_create);
 
   /// What is remembered of the group, the unsynced included; term 0 for a new one.
@@ -89,8 +89,8 @@ public:
   /// Rewrites copies that were bad or old when the file was read from their twin. Returns how many. Reading alone
   /// changes nothing: the log beside may turn out not to be trusted.
   std::size_t heal();
-  /// How many it would rewrite.
-  [[nodiscard]] std::size_t stale() const { return stale_.size(); }
+  /// How many it would rewrite. A bad header, which `write_again` rewrites, counts as one.
+  [[nodiscard]] std::size_t stale() const { return stale_.size() + (has_bad_header_ ? 1 : 0); }
 
   [[nodiscard]] std::vector<group_id> groups() const;
 
@@ -106,6 +106,7 @@ private:
   [[nodiscard]] std::uint32_t take_slot(group_id group);
   void create(std::size_t capacity);
   void note_written();
+  void read_header(std::string_view bytes);
   void read();
   [[nodiscard]] slot read_slot(std::string_view file_bytes, std::uint32_t number);
   /// `copy` is 0 or 1.
@@ -124,6 +125,7 @@ private:
   std::vector<std::uint32_t> changed_;
   bool unsynced_ = false;
   bool has_unreadable_block_ = false; ///< When it was read.
+  bool has_bad_header_ = false;       ///< Likewise.
   /// Copies to heal: where, and what should be there. None of a slot that was written since.
   std::vector<std::pair<std::uint64_t, std::string>> stale_;
 };

@@ -35,7 +35,7 @@ public:
   [[nodiscard]] static std::unique_ptr<zero_file> create(file_system& files, const std::string& path,
                                                          std::uint64_t size_bytes);
 
-  /// Reuses the file at `draft`, which must have no other name that counts.
+  /// Reuses the file at `draft`, which must have no other name that counts. Returns null if even that needs space.
   [[nodiscard]] static std::unique_ptr<zero_file> reuse(file_system& files, const std::string& draft,
                                                         const std::string& path, std::uint64_t size_bytes);
 

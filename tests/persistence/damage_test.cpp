@@ -136,7 +136,7 @@ TEST_CASE("P3 P4: a flipped bit in what was synced is refused or harmless, never
       }
     }
   }
-  CHECK(refused == log.last_begins * 8);
+  CHECK(refused == (log.last_begins - segment_header_bytes) * 8); // The header is rebuilt.
 }
 
 TEST_CASE("P3: a flipped bit in the very last synced batch is refused too") {
@@ -199,14 +199,11 @@ TEST_CASE("P10: a flipped bit anywhere in the vote file is corrected or refused,
     disk->corrupt("d/log/votes", at, flipped(bytes, at, static_cast<int>(at % 8)));
     recovery_report report;
     const auto found = recovered(*disk, &report);
-    if (at < 512) {
-      REQUIRE_FALSE(found);
-      continue;
-    }
     REQUIRE(found);
     REQUIRE(*found == log.synced);
-    REQUIRE(report.healed_votes == (at < 4096 ? 0 : 1));
-    if (at >= 4096)
+    const bool is_padding = at >= 512 && at < 4096;
+    REQUIRE(report.healed_votes == (is_padding ? 0 : 1));
+    if (!is_padding)
       REQUIRE(disk->contents("d/log/votes") == bytes); // Healed.
   }
 }

@@ -189,6 +189,7 @@ TEST_CASE("every file of a directory that is damaged or missing is named") {
     REQUIRE_FALSE(found.problems.empty());
     directory_of_a_node damaged;
     damaged.disk.corrupt(name, 30, "\x01\x02");
+    damaged.disk.corrupt(name, segment_header_bytes + 30, "\x01\x02");
     damaged.disk.corrupt(name, 4096 + 30, "\x01\x02");
     CHECK(damaged.verify().verdict == log_verdict::corrupt);
     std::ostringstream out;
@@ -197,7 +198,8 @@ TEST_CASE("every file of a directory that is damaged or missing is named") {
 }
 
 TEST_CASE("one bad copy of a vote or of the hint is told, and torn: a start rewrites it from the other") {
-  for (const auto& [file, offset] : {std::pair{"d/log/hint", 30}, std::pair{"d/log/votes", 4096 + 20}}) {
+  for (const auto& [file, offset] : {std::pair{"d/log/hint", 30}, std::pair{"d/log/votes", 4096 + 20},
+                                     std::pair{"d/log/votes", 30}, std::pair{"d/log/0000000000000001.log", 30}}) {
     CAPTURE(file);
     directory_of_a_node node;
     node.disk.corrupt(file, static_cast<std::uint64_t>(offset), "?");

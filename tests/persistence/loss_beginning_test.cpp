@@ -246,6 +246,7 @@ TEST_CASE("P3 a new beginning finds no room in the segment where the log ends, a
   // The segment before the one that is lost is full.
   auto number = *segment_number(entry_record(disk, 50).file.substr(6));
   flip(disk, segment(number), 90); // Its header.
+  flip(disk, segment(number), segment_header_bytes + 12);
   disk.end_processes();
   std::vector<std::unique_ptr<simulated_disk>> images;
   {

@@ -3,7 +3,6 @@
 #include "bad_sectors.hpp"
 #include "effort.hpp"
 #include "losses.hpp"
-#include "persistence/readable_part.hpp"
 #include "snapshots.hpp"
 
 #include <doctest/doctest.h>
@@ -75,7 +74,7 @@ void work(log_storage& log, known& all, std::mt19937_64& dice, int rounds) {
   }
 }
 
-/// Anything in any segment but the first header.
+/// Anything in any segment. Its header is small, so it gets a share of its own.
 void damage_something(simulated_disk& disk, bad_sectors& device, std::mt19937_64& dice) {
   std::vector<std::string> segments;
   for (const auto& name : disk.list("d/log"))
@@ -83,17 +82,10 @@ void damage_something(simulated_disk& disk, bad_sectors& device, std::mt19937_64
       segments.push_back("d/log/" + name);
   const auto& path = segments[dice() % segments.size()];
   const auto used = disk.contents(path).find_last_not_of('\0') + 1;
-  const auto from = path == segments.front() ? segment_header_bytes : 0;
-  if (used <= from)
+  if (used == 0)
     return;
-  try {
-    const auto head = read_readable(device, segments.front(), 4096);
-    static_cast<void>(decode_segment_header(segments.front(), head.bytes, owner));
-  } catch (const storage_error&) {
-    return; // A header that was skipped has become the first. Such a log must start, but cannot be cut everywhere.
-  }
-  const auto at = from + dice() % (used - from);
-  if (dice() % 3 == 0 && (path != segments.front() || at >= 4096))
+  const auto at = dice() % (dice() % 4 == 0 ? segment_header_bytes : used);
+  if (dice() % 3 == 0)
     device.lose(path, at);
   else
     flip(disk, path, at);

@@ -187,11 +187,12 @@ TEST_CASE("what is no damage of bits is refused, though bits went bad before it"
   }
 }
 
-TEST_CASE("P3 bits of a segment's header are bits like any other, but for the first segment's") {
+TEST_CASE("P3 a segment whose header and first record are both bad is cut off") {
   simulated_disk disk{1};
   write_log(disk);
   SUBCASE("the log ends before that segment") {
     flip(disk, segment(3), 90);
+    flip(disk, segment(3), segment_header_bytes + 12);
     disk.end_processes();
     CHECK_THROWS_AS((log_storage{disk, "d/log", small_segments()}), storage_error);
     const auto good = decode_segment_header("", disk.contents(segment(4)), owner).first_lsn;
@@ -200,10 +201,21 @@ TEST_CASE("P3 bits of a segment's header are bits like any other, but for the fi
     CHECK(contents(log, 0).entries.size() >= 8);
     CHECK(contents(log, 0).vote.lost != 0);
   }
-  SUBCASE("of the first, nothing would be left") {
+  SUBCASE("of the first, only the vote is left, wherever that start ends") {
     flip(disk, segment(1), 90);
+    flip(disk, segment(1), segment_header_bytes + 12);
     disk.end_processes();
-    require_refused(disk, segment(1) + " at offset 0");
+    CHECK_THROWS_AS((log_storage{disk, "d/log", small_segments()}), storage_error);
+    for (std::uint64_t nth = 1; const auto left = cut_short(disk, nth); ++nth) {
+      CAPTURE(nth);
+      for (std::uint64_t entries = 0; entries < 2; ++entries) {
+        left->crash();
+        log_storage log{*left, "d/log", repairable()};
+        require_declared(log, entries);
+        submit(log, {appending(g0, {batch(7, entries + 1, {"again"})})});
+      }
+      CHECK(left->contents("d/log/" + damaged_name(loss_of(*left), 1)) == disk.contents(segment(1)));
+    }
   }
 }
 

@@ -105,15 +105,11 @@ TEST_CASE("P3 a segment whose first sector the device cannot read is lost, and t
     require_declared(log, first_lost - 1);
     CHECK(count_set_aside(disk, contents(log, 0).vote.lost) == last_segment(disk) + 2);
   }
-  SUBCASE("the first: nothing would be left, and it is refused") {
+  SUBCASE("the first: only the vote is left") {
     device.lose(segment(1), 0);
-    try {
-      log_storage{device, "d/log", repairable()};
-      FAIL("it was opened");
-    } catch (const storage_error& refused) {
-      CHECK(refused.file() == segment(1));
-      CHECK(refused.offset() == 0u);
-    }
+    CHECK_THROWS_AS((log_storage{device, "d/log", small_segments()}), storage_error);
+    log_storage log{device, "d/log", repairable()};
+    require_declared(log, 0);
   }
 }
 

@@ -77,6 +77,21 @@ TEST_CASE("needless damage: a flipped bit anywhere before the newest snapshot lo
     }
 }
 
+TEST_CASE("needless damage: a segment's first record replaces its header, also after the newest snapshot") {
+  const log_with_snapshots sound;
+  const auto last = sound.find(100).first;
+  for (unsigned headers = 1; headers < 1U << last; ++headers) {
+    CAPTURE(headers);
+    const auto disk = sound.copy();
+    for (std::uint32_t number = 1; number <= last; ++number)
+      if ((headers >> (number - 1) & 1U) != 0)
+        flip_bit_at(*disk, path(number), headers * 7 % segment_header_bytes);
+    CHECK(read_whole_log(*disk, "d/log", owner).report.skipped);
+    log_with_snapshots::require_all_entries(*disk, headers % 2 == 0);
+    CHECK_FALSE(read_whole_log(*disk, "d/log", owner).report.skipped);
+  }
+}
+
 TEST_CASE("needless damage: any unreadable blocks before the newest snapshot lose nothing") {
   const log_with_snapshots sound;
   REQUIRE(sound.find(60).first == 3);
@@ -199,6 +214,7 @@ TEST_CASE("needless damage: one unreadable copy of the votes or the hint is repl
   const log_with_snapshots sound;
   for (const auto& [file, at, twin] : {std::tuple{"d/log/hint", 0U, 4096U},
                                        {"d/log/hint", 4096U, 0U},
+                                       {"d/log/votes", 0U, 8192U}, // Both copies together replace the header.
                                        {"d/log/votes", 4096U, 8192U},
                                        {"d/log/votes", 8192U, 4096U}}) {
     const auto disk = sound.copy();

@@ -42,6 +42,29 @@ TEST_CASE("no space: whichever calls fail, the log goes on and keeps what it has
   }
 }
 
+TEST_CASE("no space: the log goes on and leaves nothing behind, even if files that exist cannot be opened") {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    CAPTURE(seed);
+    simulated_disk disk{seed};
+    operations all{seed};
+    ledger acknowledged;
+    std::mt19937_64 random{seed};
+    log_storage log{disk, "d/log", small_segments()};
+    disk.on_call([&](const simulated_disk::call& each) {
+      const bool may_fail =
+          each.what == simulated_disk::operation::open && each.path.find("/snapshots") == std::string::npos;
+      return may_fail && random() % 4 == 0 ? std::optional{ENOSPC} : std::nullopt;
+    });
+    for (int step = 0; step < 200; ++step)
+      all.next(log, acknowledged);
+    CHECK(std::ranges::none_of(disk.list("d/log"), is_leftover));
+    const auto copy = disk.clone();
+    copy->crash();
+    log_storage again{*copy, "d/log", small_segments()};
+    REQUIRE(acknowledged.objection(again) == "");
+  }
+}
+
 TEST_CASE("no space: each call that a snapshot needs fails as out_of_space") {
   int failing = 0;
   for (bool is_written = false; !is_written;) {
@@ -58,6 +81,23 @@ TEST_CASE("no space: each call that a snapshot needs fails as out_of_space") {
     CHECK(disk.list("d/log/snapshots").size() == 1);
   }
   CHECK(failing == 8); // Create, three writes, sync, rename, and the directory's sync.
+}
+
+TEST_CASE("no space: the next snapshot removes a draft that could not be removed, and none that is in use") {
+  simulated_disk disk{1};
+  log_storage log{disk, "d/log", small_segments()};
+  const auto earlier = log.plan_snapshot(g0, mark_at(1))();
+  auto abandoned = log.plan_snapshot(g0, mark_at(2))();
+  disk.on_call(without_space(disk, [](const std::string&) { return true; }));
+  abandoned.reset();
+  disk.on_call({});
+  REQUIRE(disk.list("d/log/snapshots").size() == 2);
+  const auto next = log.plan_snapshot(g0, mark_at(3));
+  const auto later = log.plan_snapshot(g0, mark_at(4))();
+  save(next, "state");
+  earlier->finish();
+  later->finish();
+  CHECK(disk.list("d/log/snapshots").size() == 3);
 }
 
 TEST_CASE("no space: segments leave the log although no file can be renamed") {

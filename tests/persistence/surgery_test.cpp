@@ -163,7 +163,7 @@ TEST_SUITE("surgery") {
     log_under_surgery one;
     tally votes;
     flip_all(one, votes, "d/log/votes", 0, 512, stride(1));
-    CHECK(votes.recovered == 0);
+    CHECK(votes.corrupt + votes.suspect == 0);
     for (const std::size_t copy : {4096u, 8192u})
       flip_all(one, votes, "d/log/votes", copy, copy + surgery_groups * 512, stride(1));
     CHECK(votes.recovered >= surgery_groups * 512 * 8 * 2 / stride(1) - 1);
