@@ -509,6 +509,20 @@ class SourceFailover(Case):
             start_import(self, new, [node], "--finish").require_end(0, "resumed at offset")
             self.assertEqual(node("GET", "n"), b"2")
 
+    def test_a_restart_of_either_side_hides_no_promotion(self):
+        for side in 0, 1:
+            (old, new), [node] = self.pair(), self.cluster(1, level=3)
+            follow(self, old, [node]).kill()
+            new("REPLICAOF", "NO", "ONE")
+            new("INCR", "n")
+            new.arguments += ["--replicaof", "no", "one"]
+            restarted = (old, new)[side]
+            restarted("SAVE")
+            restarted.kill()
+            restarted.start()
+            wait_for(lambda: restarted("DBSIZE"), "the restart")
+            start_import(self, old, [node], "--finish").wait_for_line(f"promoted; go on with --from {new.address}")
+
     def test_a_dead_replica_and_another_name_of_the_master_do_not_prevent_the_switch(self):
         (master, replica), [node] = self.pair(), self.cluster(1, level=3)
         follow(self, master, [node]).kill()
@@ -567,6 +581,12 @@ class SlotCommands(Case):
         source("CLUSTER", "SYNCSLOTS", "ACK")
         importer.require_end(1, f"{source.address} is migrating slots", "must begin again")
         self.assertEqual(node("KEYS", "*"), [b"a"])
+
+    def test_a_stream_option_that_troupe_lacks_is_named(self):
+        source = self.source("--rename-command", "XADD", "", "--rename-command", "SADD", "XADD")
+        importer = follow(self, source, self.cluster(1))
+        source("XADD", "s", "MAXLEN", 5, "idmp", "producer", "first", "1-1", "f", "v")
+        importer.require_end(1, "with IDMP, an option that Troupe lacks")
 
 
 class NewerSource(Case):

@@ -203,9 +203,9 @@ private:
         added.link.expect_master();
       const auto status = added.link.require_status();
       for (const auto& stored : target_->positions_of(added.number))
-        if (resumes && stored.history == status.history)
+        if (resumes)
           added.replicas.add(stored.replicas);
-      added.replicas.add(status.replicas);
+      added.replicas.note_master(status);
       if (const auto& master = status.replica_of)
         print("the source is a replica: before the switch, pause its master " + in_plain(to_string(*master), 300)
               + ", and let the replica catch up");
@@ -449,7 +449,7 @@ private:
     for (auto& each : sources_) {
       const auto notify = [this](const std::string& line) { print(line); };
       const auto successor = is_quiet && sources_.size() == 1 && each.link.needs_master()
-          ? each.replicas.find_successor(each.link.history(), settings_.source_access, notify)
+          ? each.replicas.find_successor(settings_.source_access, notify)
           : std::nullopt;
       const auto its = each.link.status(); // Last, so that its offset is fresh.
       if (its && its->has_lost_master)
@@ -458,7 +458,8 @@ private:
         return {{}, "does not reply"};
       if (its->is_failing_over)
         return {{}, "is in a failover"};
-      each.replicas.add(its->replicas);
+      if (!each.replicas.note_master(*its) && is_quiet && !successor)
+        return {{}, "has just changed its replicas or its replication id"};
       if (const auto& named = each.sentinel_master; named && is_replaced_by(*named, each, *its))
         return {{}, "is not the master that Sentinel names; go on with --from " + in_plain(to_string(*named), 300)};
       if (successor)

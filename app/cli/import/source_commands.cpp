@@ -23,12 +23,14 @@ bool is_scan(std::string_view name) {
 }
 
 /// A master makes an approximate trim exact, and leaves its LIMIT standing. Only replicas accept that.
-/// KEEPREF of Redis 8 only names the default.
-void drop_stream_options(source_command& command) {
+/// KEEPREF of Redis 8 only names the default. Returns an option that Troupe lacks, if there is one.
+std::string drop_stream_options(source_command& command) {
   for (std::size_t i = 2; i < command.size();) {
     const auto at = command.begin() + static_cast<std::ptrdiff_t>(i);
     if (is_word(*at, "keepref"))
       command.erase(at);
+    else if (is_word(*at, "delref") || is_word(*at, "acked") || is_word(*at, "idmp") || is_word(*at, "idmpauto"))
+      return upper_case(*at);
     else if (i + 1 == command.size())
       break;
     else if (is_word(*at, "limit"))
@@ -38,8 +40,9 @@ void drop_stream_options(source_command& command) {
     else if (is_word(command[i], "nomkstream"))
       ++i;
     else
-      return;
+      return {};
   }
+  return {};
 }
 
 /// A source sends a SET only if its IFEQ, IFNE, IFDEQ or IFDNE has held.
@@ -109,11 +112,11 @@ std::string file_of_restore(const source_command& restore) {
 
 } // namespace
 
-void adapt_to_troupe(source_command& command, const import_limits& limits, const source_master& from) {
+std::string adapt_to_troupe(source_command& command, const import_limits& limits, const source_master& from) {
   const auto name = lower_case(command[0]);
-  if (name == "xadd" || name == "xtrim") {
-    drop_stream_options(command);
-  } else if (name == "copy" && command.size() > 2) {
+  if (name == "xadd" || name == "xtrim")
+    return drop_stream_options(command);
+  if (name == "copy" && command.size() > 2) {
     mark_copy(command, limits, from);
   } else if (name == "restore-asking") { // A slot's migration. The slot may have left without deletions before.
     command[0] = "RESTORE";
@@ -127,6 +130,7 @@ void adapt_to_troupe(source_command& command, const import_limits& limits, const
     command[0] = "HSET";
     command.erase(command.begin() + 2, command.begin() + 5);
   }
+  return {};
 }
 
 std::uint64_t estimated_work(std::string_view name, const source_command& command) {

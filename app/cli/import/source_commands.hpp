@@ -10,7 +10,9 @@
 namespace troupe::importing {
 
 /// Rewrites what only a replica, or only a newer Redis, would accept. Makes a FUNCTION command harmless to repeat.
-void adapt_to_troupe(backup::words& command, const import_limits& limits, const source_master& from);
+/// Returns a stream option that Troupe lacks, and would take for an id; otherwise an empty text.
+[[nodiscard]] std::string adapt_to_troupe(backup::words& command, const import_limits& limits,
+                                          const source_master& from);
 
 /// Returns an estimate of what the command spends at most. `name` is in lower case.
 [[nodiscard]] std::uint64_t estimated_work(std::string_view name, const backup::words& command);

@@ -16,18 +16,36 @@ void source_replicas::add(const std::vector<endpoint>& replicas) {
     known_.erase(known_.begin(), known_.end() - most);
 }
 
+bool source_replicas::note_master(const source_status& status) {
+  const bool is_unchanged = status.history == master_.history && status.replicas == master_.replicas;
+  master_ = status;
+  add(status.replicas);
+  return is_unchanged;
+}
+
 // A promoted replica takes a new replication id, and keeps its master's as the second. So do its own replicas.
 // After a partition, the old master still lists it for a minute.
-std::optional<endpoint> source_replicas::find_successor(const std::string& history, const server_access& access,
+// A restart of either side changes the ids again. So a former replica with any other id counts, too.
+// One that is still listed does not: behind NAT, its address may lead to an unrelated server.
+bool source_replicas::has_left(const endpoint& replica, const source_status& its) const {
+  if (its.history == master_.history || its.history == master_.former_history)
+    return false;
+  return its.former_history == master_.history
+      || (!its.has_lost_master && std::ranges::count(master_.replicas, replica) == 0);
+}
+
+std::optional<endpoint> source_replicas::find_successor(const server_access& access,
                                                         const replication_link::listener& notify) {
   constexpr std::chrono::seconds timeout{1};
-  for (const auto& each : known_) {
+  for (const auto& each : std::vector{known_}) {
     const auto deadline = now() + timeout;
     const auto asked = connection_to({each}, access, timeout).try_once({{"INFO", "replication"}}, {deadline, deadline});
     const auto& reply = asked.replies.front().text;
     const auto its = status_in_info(reply);
-    if (its && its->former_history == history)
+    if (its && has_left(each, *its))
       return its->replica_of.value_or(each);
+    if (its && !its->replica_of && its->history == master_.history) // The import has gone on at this one.
+      std::erase(known_, each);
     if (!its && unasked_.insert(to_string(each)).second)
       notify("cannot ask the replica " + in_plain(to_string(each), 300) + " (" + in_plain(reply, 200)
              + "); before you move the clients, check that it was not promoted");

@@ -17,12 +17,19 @@ public:
   void add(const std::vector<endpoint>& replicas);
   [[nodiscard]] const std::vector<endpoint>& all() const { return known_; }
 
-  /// Returns the master that has taken over the replication id `history`, if a replica shows one.
+  /// Takes what the master has just reported, and remembers its replicas.
+  /// Returns false if that outdates the last result of `find_successor`.
+  bool note_master(const source_status& status);
+
+  /// Returns the master that has taken over, if a replica shows one.
   /// Waits up to a second for each. Calls `notify` once for each that it cannot ask.
-  [[nodiscard]] std::optional<endpoint> find_successor(const std::string& history, const server_access& access,
+  [[nodiscard]] std::optional<endpoint> find_successor(const server_access& access,
                                                        const replication_link::listener& notify);
 
 private:
+  [[nodiscard]] bool has_left(const endpoint& replica, const source_status& its) const;
+
+  source_status master_;
   std::vector<endpoint> known_;
   std::set<std::string> unasked_;
 };

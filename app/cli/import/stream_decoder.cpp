@@ -115,9 +115,12 @@ void stream_decoder::close() {
 }
 
 void stream_decoder::add(backup::words command) {
-  adapt_to_troupe(command, limits_, master_);
+  const auto missing_option = adapt_to_troupe(command, limits_, master_);
   const auto name = lower_case(command[0]);
-  if (name == "multi" || name == "exec")
+  if (!missing_option.empty())
+    refusal_ = "the source has executed " + upper_case(name) + ' ' + shown(command[1]) + " with " + missing_option
+        + ", an option that Troupe lacks; have its clients do without it";
+  else if (name == "multi" || name == "exec")
     is_in_transaction_ = name == "multi";
   else if (name == "select" && command.size() == 2)
     database_ = static_cast<unsigned>(strict_integer(command[1]).value_or(kv::databases::count));
