@@ -72,11 +72,26 @@ struct till_2 {
 
 using till_codec = replicated_machine<till_2<till<>>>;
 
+template <class State>
+struct sharded_tills final : shard_factory {
+  std::shared_ptr<state_machine> make(shard_id) override { return std::make_shared<replicated_machine<State>>(); }
+  [[nodiscard]] program_version highest_program_version() const override { return sample.highest_program_version(); }
+  [[nodiscard]] program_version needed_program_version(std::string_view content) const override {
+    return sample.needed_program_version(content);
+  }
+  replicated_machine<State> sample;
+};
+
 /// Three hosts. Each has restarted and has snapshots, the leader has changed, and the log holds hashes.
+/// Each test runs twice. With shards, the log also holds a move, and every shard gets every command.
 struct seasoned_hosts : nodes_of<> {
   static constexpr std::uint64_t usual_hash_entries = 4;
 
   seasoned_hosts() {
+    SUBCASE("without shards") {}
+    SUBCASE("with shards") {
+      shards = 4;
+    }
     adjust = [this](node_config& config) {
       config.max_feature_level = level;
       config.max_program_version = most_version;
@@ -88,14 +103,17 @@ struct seasoned_hosts : nodes_of<> {
       config.data_directory += new_disks.contains(config.id) ? "-new" : "";
       config.on_end = [this](const node_end& end) {
         const std::scoped_lock lock{mutex};
-        ends += end.words;
+        ends += end.is_removed ? "" : end.words;
       };
     };
     restart_all<till<>>();
     REQUIRE(at_all([](const peer_state& each) { return each.level == 3; }));
+    await_moves();
     compact();
     snapshot_entries = 1'000'000;
     replace_each<till<>>();
+    if (shards > 0)
+      move_a_shard();
   }
   ~seasoned_hosts() { nodes.clear(); }
   seasoned_hosts(const seasoned_hosts&) = delete;
@@ -103,7 +121,45 @@ struct seasoned_hosts : nodes_of<> {
 
   template <class State>
   void run(std::size_t host) {
-    start(host, std::make_shared<replicated_machine<State>>());
+    nodes[host].reset();
+    if (shards == 0)
+      start(host, std::make_shared<replicated_machine<State>>());
+    else
+      nodes[host] = std::make_unique<sharded_node>(config(host), shard_options{.shards = shards, .deletes_after = 1s},
+                                                   std::make_shared<sharded_tills<State>>());
+  }
+
+  sharded_node& sharded(std::size_t host) { return static_cast<sharded_node&>((*this)[host]); }
+
+  /// Also waits until the replaced groups are deleted.
+  void await_moves() {
+    REQUIRE(eventually([&] {
+      if (shards == 0)
+        return true;
+      const auto map = sharded(0).read_map().map;
+      return map.groups.size() == 3 && map.shards_to_move() == 0 && map.groups.begin()->first > last_replaced;
+    }));
+  }
+
+  void move_a_shard() {
+    const auto owners = sharded(0).read_map().map.owners;
+    const auto other = *std::ranges::find_if(owners, [&](group_id each) { return each != owners[0]; });
+    REQUIRE(sharded(0).change_shards({shard_change::kind::move, {other}}).why == "");
+    await_moves();
+  }
+
+  std::vector<std::future<outcome>> send(std::size_t host, const auto& message) {
+    std::vector<std::future<outcome>> outcomes;
+    if (shards == 0)
+      outcomes.push_back((*this)[host].submit(till_codec::encode(message)));
+    for (shard_id shard = 0; shard < shards; ++shard)
+      outcomes.push_back(sharded(host).submit(shard, till_codec::encode(message)));
+    return outcomes;
+  }
+
+  void execute(std::size_t host, const auto& message) {
+    for (auto& each : send(host, message))
+      REQUIRE_MESSAGE(each.get().is_answered(), reported());
   }
 
   template <class State>
@@ -136,9 +192,7 @@ struct seasoned_hosts : nodes_of<> {
     return eventually([&] { return reported().find(words) != std::string::npos; });
   }
 
-  void add_one() {
-    REQUIRE_MESSAGE((*this)[sum++].submit(till_codec::encode(add_amount{1})).get().is_answered(), reported());
-  }
+  void add_one() { execute(sum++, add_amount{1}); }
 
   /// All hosts serve and catch up, no command is lost, and hashes agree unless they are off.
   void require_service() {
@@ -147,12 +201,20 @@ struct seasoned_hosts : nodes_of<> {
     const auto last = (*this)[leader()].state().commit;
     REQUIRE(at_all([&](const peer_state& each) { return each.applied >= last || !reported().empty(); }));
     REQUIRE(reported() == "");
-    const auto shown = (*this)[0].read(till_codec::encode(show_till{})).get();
-    CHECK(till_codec::decode_reply<show_till>(shown.answer) == static_cast<std::int64_t>(sum));
+    const auto query = till_codec::encode(show_till{});
+    for (shard_id shard = 0; shard < std::max(shards, 1U); ++shard) {
+      const auto shown = (shards == 0 ? (*this)[0].read(query) : sharded(0).read(shard, query)).get();
+      CHECK(till_codec::decode_reply<show_till>(shown.answer) == static_cast<std::int64_t>(sum));
+    }
   }
 
   /// "Dropping the logged hashes".
   void compact() {
+    if (shards > 0) {
+      for (std::uint64_t i = 0; i < 10 * snapshot_entries; ++i)
+        add_one();
+      return;
+    }
     const auto last = (*this)[leader()].state().last;
     REQUIRE(at_all([&](const peer_state& each) {
       add_one();
@@ -170,17 +232,26 @@ struct seasoned_hosts : nodes_of<> {
   /// Host 0 is asked.
   void replace_disk(std::size_t host) {
     const peer_id id{host + 1};
+    if (shards > 0)
+      last_replaced = sharded(0).read_map().map.groups.rbegin()->first;
     nodes[host].reset();
     const auto replaced = (*this)[0].change_members({member_change::kind::replace, id});
     REQUIRE_MESSAGE(replaced.what == change_result::kind::done, replaced.why);
     ticket = replaced.ticket;
     new_disks.insert(id);
     run<till<>>(host);
-    REQUIRE(at_all([](const peer_state& each) {
-      return std::ranges::count(each.members, member_role::voter, &member_info::role) == 3;
+    await_voters();
+    await_moves();
+  }
+
+  void await_voters() {
+    REQUIRE(at_all([this](const peer_state& each) {
+      return std::ranges::count(each.members, member_role::voter, &member_info::role) == std::ssize(nodes);
     }));
   }
 
+  std::uint32_t shards = 0;
+  group_id last_replaced;
   feature_level level = 3;
   program_version most_version = 2;
   std::uint64_t hash_entries = usual_hash_entries;
@@ -192,11 +263,6 @@ struct seasoned_hosts : nodes_of<> {
   std::string ends;
 };
 
-template <class State>
-struct sharded_tills final : shard_factory {
-  std::shared_ptr<state_machine> make(shard_id) override { return std::make_shared<replicated_machine<State>>(); }
-};
-
 } // namespace
 
 TEST_CASE_FIXTURE(seasoned_hosts, "The library's manual: replicas that differ serve again, and become equal") {
@@ -204,11 +270,12 @@ TEST_CASE_FIXTURE(seasoned_hosts, "The library's manual: replicas that differ se
   hash_entries = 0; // The difference gets into the snapshots before a comparison.
   snapshot_entries = 10;
   replace_each<faulty>();
-  REQUIRE((*this)[0].submit(till_codec::encode(add_amount{-1})).get().is_answered());
+  execute(0, add_amount{-1});
   compact();
   hash_entries = 1;
   snapshot_entries = 1'000'000;
   restart_all<faulty>();
+  send(0, add_amount{0});
   REQUIRE(ends_with("Replicas that differ"));
 
   hash_entries = 0;
@@ -233,69 +300,20 @@ TEST_CASE_FIXTURE(seasoned_hosts, "The library's manual: a field is appended hos
   replace_each<longer>();
 }
 
-TEST_CASE("The library's manual: a field is appended to shards, one of which has moved") {
-  std::uint64_t hash_entries = 4;
-  std::uint64_t snapshot_entries = 1'000'000;
-  std::int64_t sum = 0;
-  std::atomic<bool> has_ended = false;
-  nodes_of<sharded_node> hosts;
-  hosts.adjust = [&](node_config& config) {
-    config.options.state_hash_entries = hash_entries;
-    config.options.snapshots.log_entries = snapshot_entries;
-    config.options.snapshots.ratio_percent = 0;
-    config.options.snapshots.trailing_entries = 0;
-    config.on_end = [&](const node_end&) { has_ended = true; };
-  };
-  const auto add_to_all = [&](int times) {
-    for (; times > 0; --times, ++sum)
-      for (shard_id shard = 0; shard < 6; ++shard)
-        REQUIRE(hosts[shard % 3].submit(shard, till_codec::encode(add_amount{1})).get().is_answered());
-  };
-  const auto run = [&](std::size_t host, auto state) {
-    hosts.nodes[host].reset();
-    hosts.nodes[host] = std::make_unique<sharded_node>(hosts.config(host), shard_options{.shards = 6},
-                                                       std::make_shared<sharded_tills<decltype(state)>>());
-  };
-  const auto is_settled = [&] {
-    const auto map = hosts[0].read_map().map;
-    return !map.configuration.joined.empty() && map.shards_to_move() == 0;
-  };
-  for (std::size_t host = 0; host < 3; ++host)
-    run(host, till<>{});
-  REQUIRE(eventually(is_settled));
-  add_to_all(5);
-  const auto owners = hosts[0].read_map().map.owners;
-  const auto other = *std::ranges::find_if(owners, [&](group_id each) { return each != owners[0]; });
-  REQUIRE(hosts[0].change_shards({shard_change::kind::move, {other}}).why == "");
-  REQUIRE(eventually(is_settled));
-  snapshot_entries = 10;
-  for (const auto entries : {0, 4}) {
-    hash_entries = entries;
-    for (std::size_t host = 0; host < 3; ++host) {
-      run(host, till<till_flaw::none, std::string>{});
-      add_to_all(5);
-    }
-    add_to_all(100);
-  }
-  CHECK(till_codec::decode_reply<show_till>(hosts[0].read(0, till_codec::encode(show_till{})).get().answer) == sum);
-  hosts.nodes.clear();
-  CHECK_FALSE(has_ended);
-}
-
 TEST_CASE_FIXTURE(seasoned_hosts,
                   "The library's manual: a version is held back, switches, and sheds its former struct") {
-  const auto empty = [this] { return (*this)[1].submit(till_codec::encode(empty_till{})).get(); };
   snapshot_entries = 10;
   most_version = 1;
   replace_each<till_2<till<>>>();
-  CHECK(empty().refused == refusal::not_ready);
+  for (auto& each : send(1, empty_till{}))
+    CHECK(each.get().refused == refusal::not_ready);
   run<till<>>(0);
   require_service();
   most_version = 2;
   replace_each<till_2<till<>>>();
   REQUIRE(at_all([](const peer_state& each) { return each.version == 2; }));
   require_service();
-  REQUIRE(empty().is_answered());
+  execute(1, empty_till{});
   sum = 0;
   compact();
   CHECK_THROWS_WITH(run<till<>>(0), doctest::Contains("needs program version 2"));
@@ -304,17 +322,21 @@ TEST_CASE_FIXTURE(seasoned_hosts,
 
 TEST_CASE_FIXTURE(seasoned_hosts, "The library's manual: a mended handler and a mended conversion pass their entries") {
   replace_each<till<till_flaw::throws>>();
-  (*this)[0].submit(till_codec::encode(add_amount{-1}), [](const outcome&) {});
+  send(0, add_amount{-1});
   REQUIRE(ends_with("a negative amount"));
   restart_all<till<>>();
   require_service();
   restart_all<till_2<till<>, true>>();
-  REQUIRE(ends_with("no conversion"));
+  REQUIRE(eventually([&] {
+    send(0, add_amount{0}); // A shard switches ahead of its next command.
+    return reported().find("no conversion") != std::string::npos;
+  }));
   restart_all<till_2<till<>>>();
   require_service();
 }
 
-TEST_CASE_FIXTURE(seasoned_hosts, "The library's manual: the feature level rises, and a member leaves and is added") {
+TEST_CASE_FIXTURE(seasoned_hosts,
+                  "The library's manual: the feature level rises, a member is added, and another leaves") {
   level = 4;
   replace_each<till<>>();
   REQUIRE(at_all([](const peer_state& each) { return each.level == 4; }));
@@ -322,10 +344,20 @@ TEST_CASE_FIXTURE(seasoned_hosts, "The library's manual: the feature level rises
   level = 3;
   CHECK_THROWS_WITH(run<till<>>(2), doctest::Contains("needs feature level 4"));
   level = 4;
-  REQUIRE((*this)[0].change_members({member_change::kind::remove, peer_id{3}}).what == change_result::kind::done);
-  ticket = (*this)[0].change_members({member_change::kind::add, peer_id{3}, addresses[2]}).ticket;
-  new_disks.insert(peer_id{3});
   run<till<>>(2);
+  addresses.push_back(free_addresses(1).front());
+  ticket = (*this)[0].change_members({member_change::kind::add, peer_id{4}, addresses[3]}).ticket;
+  nodes.emplace_back();
+  run<till<>>(3);
+  await_voters();
+  if (shards > 0)
+    REQUIRE(eventually([&] {
+      return sharded(0).change_shards({shard_change::kind::drain, {}, {peer_id{3}}}).why.empty();
+    }));
+  REQUIRE(eventually([&] {
+    return (*this)[0].change_members({member_change::kind::remove, peer_id{3}}).what == change_result::kind::done;
+  }));
+  nodes.erase(nodes.begin() + 2);
   require_service();
 }
 

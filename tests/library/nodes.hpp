@@ -48,7 +48,7 @@ struct nodes_of {
   quiet_config settings;
   caf::actor_system system{settings};
   caf::scoped_actor test{system};
-  std::vector<std::unique_ptr<Node>> nodes;
+  std::vector<std::shared_ptr<Node>> nodes; ///< Each knows its own destructor, which is not virtual.
 };
 
 /// Returns the next message of type `T` that the test's actor receives.

@@ -238,4 +238,24 @@ TEST_CASE("A node stops if its state on disk is lost, and does not start a new l
   CHECK_THROWS_WITH((node{config, std::make_shared<journal>(one.disks[0])}), doctest::Contains("log is new"));
 }
 
+TEST_CASE("The library's manual: a node whose state on disk is lost is replaced") {
+  journal_nodes three{3};
+  for (std::size_t each = 0; each < 3; ++each) { // Snapshots, restarts and a failover.
+    three.compact_behind(each, three.nodes[each].state().last);
+    three.start(each);
+  }
+  three.nodes.nodes[2].reset();
+  three.disks[2].written = three.disks[2].synced = {};
+  three.write(0);
+  auto config = three.nodes.config(2);
+  config.data_directory += "-new";
+  REQUIRE(eventually([&] {
+    config.ticket = three.nodes[0].change_members({member_change::kind::replace, peer_id{3}}).ticket;
+    return !config.ticket.empty();
+  }));
+  three.nodes.nodes[2] = std::make_shared<node>(config, std::make_shared<journal>(three.disks[2]));
+  three.write(0);
+  CHECK(three.stop_up_to_date(2, 0) == three.expected);
+}
+
 } // namespace troupe::library::on_disk_test

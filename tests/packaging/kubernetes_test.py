@@ -151,6 +151,16 @@ class StatefulSet(Case):
         self.publish_names()
         self.await_voters(3)
 
+    def test_one_of_two_pods_is_not_advised_to_be_replaced(self):
+        self.set["replicas"] = 2
+        self.container["args"] = [each.split(",3=")[0] for each in self.container["args"]]
+        self.start_all()
+        pod = self.recreate(1, loses_volume=True)
+        self.publish_names()
+        remedy = self.await_event(pod, "waiting_for_ticket")["remedy"]
+        self.assertIn("troupe recover", remedy)
+        self.assertNotIn("member replace", remedy)
+
     def test_a_pod_comes_back_that_was_replaced_while_it_was_away(self):
         self.start_all()
         self.pods[1].delete("KILL")

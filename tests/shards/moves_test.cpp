@@ -1,6 +1,7 @@
 // Relays around a cut link, the choice of a leader, and the pace of a move.
 #include "actors/shards/coordinator.hpp"
 #include "actors/shards/group/leadership.hpp"
+#include "actors/shards/map/planner.hpp"
 #include "actors/shards/migration/mover.hpp"
 #include "actors/shards/routing/cluster_picture.hpp"
 #include "actors/shards/routing/relay_routes.hpp"
@@ -429,6 +430,30 @@ TEST_CASE("A replica that cannot reproduce a move's hash stops, or takes the sha
   }));
   trusting.write("b");
   CHECK(trusting.text() == "ab");
+}
+
+TEST_CASE("A repair activates a copy whose hash a replica cannot reproduce, unless that replica checks hashes") {
+  for (const bool checks_hashes : {false, true}) {
+    auto source = plain::first_owner();
+    source.write("a");
+    plain::group target;
+    target.machine = std::make_shared<host>(
+        host::parts{1, {.factory = std::make_shared<plain::timed_texts>(), .checks_hashes = checks_hashes}});
+    plain::move_shard(source, target, 2, [](plain::group&, operation_kind kind, const move_step&) {
+      return kind != operation_kind::seal;
+    });
+    const auto activate = [&](std::uint64_t count) {
+      target.step(operation_kind::activate, {.move = 3, .epoch = first_epoch_of(3), .count = count});
+      return target.shard().is_owned();
+    };
+    CHECK_FALSE(activate(1)); // No replica has sealed it.
+    target.step(operation_kind::seal, {.move = 2, .count = 1, .hash = source.shard().report().hash + 1});
+    CHECK_FALSE(activate(2)); // The repair has chosen another copy.
+    if (checks_hashes)
+      CHECK_THROWS_WITH(activate(1), doctest::Contains("copy of shard 0 differs"));
+    else
+      CHECK((activate(1) && target.text() == "a"));
+  }
 }
 
 TEST_CASE("A move needs room only at the nodes that lack its shard, beside the earlier moves") {
