@@ -51,6 +51,8 @@ struct level_state {
   feature_level in_force = 1;
   node_levels own = {};
   program_version version = 1; ///< In force.
+  /// `own.promised` is not in force here yet, but all members are known to have promised it.
+  bool is_agreed = false;
 
   [[nodiscard]] versioned_level both() const { return with_version(in_force, version); }
   friend bool operator==(const level_state&, const level_state&) = default;
@@ -66,6 +68,8 @@ struct level_outcome {
   bool is_in_force = false;
   peer_id prevented_by = {}; ///< `nobody` if the cause is no single member.
   std::string why_not = {};  ///< One line for the operator. It names that member.
+  /// The level may be in force already, as after a restart. This node only has to catch up with a leader.
+  bool may_lag = false;
 };
 
 /// The content of an entry of kind `level`: the level as a little-endian u32.

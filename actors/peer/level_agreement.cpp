@@ -69,18 +69,22 @@ level_agreement::output level_agreement::decide(const level_state& before, const
     state_.in_force = feature::call_entries;
   std::erase_if(requests_, [&](const auto& each) {
     auto outcome = outcome_of(each, peer, now);
-    if (outcome && !outcome->is_in_force && covers(promising_, each.level))
+    if (outcome && !outcome->is_in_force && covers(promising_, each.level)) {
       outcome->why_not += "; the way back is closed, and the level rises by itself once that is mended";
+      outcome->may_lag = peer.leader == nobody || outcome->prevented_by == nobody;
+    }
     if (outcome)
       out.replies.push_back({each.asker, *outcome});
     return outcome.has_value();
   });
   if (const auto next = next_promise(peer.members); !covers(promising_, next) && peer.raft == context::phase::running)
     out.promise = promising_ = higher_of(promising_, next);
-  if (const auto agreed = lowest(peer.members, promised_in); !covers(higher_of(state_.both(), 1), agreed)
-      && covers(promising_, agreed) && peer.leading_term != term_number{}
+  const auto agreed = lowest(peer.members, promised_in);
+  const bool is_pending = !covers(higher_of(state_.both(), 1), agreed);
+  if (is_pending && covers(promising_, agreed) && peer.leading_term != term_number{}
       && appended_ < std::pair{peer.leading_term, agreed})
     out.append = agreed;
+  state_.is_agreed = is_pending && agreed == state_.own.promised;
   if (state_ != before)
     out.changed = state_;
   return out;

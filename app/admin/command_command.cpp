@@ -101,7 +101,7 @@ void write_key_spec(commands::reply_writer& reply, const commands::key_spec& spe
 void write_command(commands::reply_writer& reply, const commands::command& row) {
   reply.array(10);
   reply.bulk(row.name);
-  reply.integer(row.arity);
+  reply.integer(!reply.is_7_2() && row.name.starts_with("command|getkeys") ? -4 : row.arity);
   write_command_flags(reply, row);
   const auto specs = shown_specs(row);
   const auto positions = commands::fixed_positions(specs);
@@ -191,6 +191,8 @@ void list_commands(node_call& c) {
 
 void get_keys(node_call& c) {
   const bool with_flags = c.is(1, "getkeysandflags");
+  if (c.size() == 3 && !c.reply.is_7_2())
+    return c.reply.error(commands::wrong_arity("command|" + lower_case(c[1])));
   const auto arguments = c.node.table.unwrap(c.arguments.subspan(2));
   const auto* row = c.node.table.find(arguments);
   if (row == nullptr || !row->subcommands.empty())
@@ -222,8 +224,8 @@ constexpr commands::command command_rows[] = {
      .acl_add = category("connection"), .summary = "Describe the commands", .tips = unordered},
     {.name = "command|count", .arity = 2, .flags = loading | stale | harmless, .run = count_commands},
     {.name = "command|docs", .arity = -2, .flags = loading | stale | harmless, .run = command_docs, .tips = unordered},
-    {.name = "command|getkeys", .arity = -4, .flags = loading | stale | harmless, .run = get_keys},
-    {.name = "command|getkeysandflags", .arity = -4, .flags = loading | stale | harmless, .run = get_keys},
+    {.name = "command|getkeys", .arity = -3, .flags = loading | stale | harmless, .run = get_keys},
+    {.name = "command|getkeysandflags", .arity = -3, .flags = loading | stale | harmless, .run = get_keys},
     {.name = "command|help", .arity = 2, .flags = loading | stale, .run = command_help},
     {.name = "command|info", .arity = -2, .flags = loading | stale | harmless, .run = command_info, .tips = unordered},
     {.name = "command|list", .arity = -2, .flags = loading | stale | harmless, .run = list_commands, .tips = unordered},

@@ -63,9 +63,17 @@ void replicate_settings(node_call& c) {
                                                           + std::to_string(level)});
 }
 
+bool sets(const node_call& c, const parameter& one) {
+  for (std::size_t i = 2; i < c.size(); i += 2)
+    if (c.is(i, one.name) || c.is(i, one.old_name))
+      return true;
+  return false;
+}
+
 void log_ignored_settings(node_call& c) {
   for (const auto& each : all_parameters())
-    if (each.use == treatment::ignored && c.node.settings.value_of(each.name) != each.fallback)
+    if ((each.use == treatment::ignored && c.node.settings.value_of(each.name) != each.fallback)
+        || (each.use == treatment::unlike && sets(c, each)))
       c.actions.emplace_back(client_action::log_ignored{"CONFIG SET " + std::string{each.name}});
 }
 

@@ -78,12 +78,17 @@ void server(const info_writer& to) {
   to.line("uptime_in_days", static_cast<std::uint64_t>(to.status.uptime.count()) / 86'400);
   to.line("hz", to.node.settings.value_of("hz"));
   to.line("configured_hz", to.node.settings.value_of("hz"));
+  to.line("listener0",
+          std::string{to.status.tls.clients == "require" ? "name=tls" : "name=tcp"}
+              + ",bind=" + std::string{to.node.settings.value_of("bind")} + ",port=" + std::to_string(to.status.port));
 }
 
 void clients(const info_writer& to) {
   to.line("cluster_connections", 0);
   to.line("total_watched_keys", to.node.stores.watched_keys);
   to.none({"clients_in_timeout_table"});
+  to.line("total_blocking_keys", to.node.stores.blocking_keys);
+  to.line("total_blocking_keys_on_nokey", to.node.stores.group_blocking_keys);
 }
 
 void memory(const info_writer& to) {
@@ -149,6 +154,12 @@ void stats(const info_writer& to) {
   to.line("tracking_total_prefixes", to.node.tracked->prefixes());
   to.none({"unexpected_error_replies"});
   to.line("total_error_replies", to.node.statistics.total_errors());
+  to.none({"eventloop_cycles", "eventloop_duration_sum", "eventloop_duration_cmd_sum",
+           "instantaneous_eventloop_cycles_per_sec", "instantaneous_eventloop_duration_usec"});
+  to.line("acl_access_denied_auth", to.node.denials.total("auth"));
+  to.line("acl_access_denied_cmd", to.node.denials.total("command"));
+  to.line("acl_access_denied_key", to.node.denials.total("key"));
+  to.line("acl_access_denied_channel", to.node.denials.total("channel"));
 }
 
 void role_in_cluster(const info_writer& to) {

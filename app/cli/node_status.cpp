@@ -108,7 +108,8 @@ std::string status_table_text(const node_status& status) {
   if (status.level && status.waits_for.empty()) {
     out << "level     " << *status.level;
     if (status.promised_level > std::max<feature_level>(*status.level, 1))
-      out << ", rising to " << status.promised_level;
+      out << ", rising to " << status.promised_level
+          << (status.leader == nobody ? ", or already there: only a leader can confirm that" : "");
     else if (status.promised_level < status.supported_level)
       out << "; this node supports " << status.supported_level << how_to_raise;
     out << '\n';

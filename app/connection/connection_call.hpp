@@ -20,9 +20,9 @@ namespace troupe::resp {
 /// What preparations have done for the command that waits in the parser.
 struct prepared_state {
   bool has_asked_for_users = false;
-  bool has_fenced = false;                  ///< It has waited for the node's earlier changes of subscriptions.
-  std::optional<refusal> users_refused;     ///< Why the leader did not answer that query.
-  std::optional<std::string> level_refused; ///< Why the feature level did not rise.
+  bool has_fenced = false;                    ///< It has waited for the node's earlier changes of subscriptions.
+  std::optional<refusal> users_refused;       ///< Why the leader did not answer that query.
+  std::optional<level_outcome> level_refused; ///< Why the feature level did not rise.
   std::unique_ptr<upload> large_value;
   bool may_keep_upload = false; ///< The pending write was uploaded. The replicas keep its value while it lacks room.
   /// What group 0 has answered about a script's code: the code, an error reply, or nothing if it has none.

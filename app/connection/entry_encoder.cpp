@@ -49,7 +49,7 @@ void entry_encoder::append_call(std::string& out, const commands::command& row, 
   auto header = header_for(row, client_.database);
   if (!row.is_write()) {
     header.asked_at = node_.store_time;
-    header.is_7_2 = has_feature(node_.level, feature::redis_7_2);
+    header.is_7_2 = has_feature(std::max(node_.level, node_.agreed), feature::redis_7_2);
   }
   if (row.has(commands::evaluated))
     append_request(out);

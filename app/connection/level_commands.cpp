@@ -19,7 +19,7 @@ public:
     if (ended->outcome.is_in_force)
       connection.node.level = std::max(connection.node.level, level_);
     else
-      connection.prepared.level_refused = ended->outcome.why_not;
+      connection.prepared.level_refused = ended->outcome;
     return {.is_done = true};
   }
 
@@ -29,8 +29,8 @@ private:
 
 dispatch_result await_level(const connection_call& c, feature_level level) {
   auto& connection = c.connection;
-  if (const auto& why = connection.prepared.level_refused)
-    return c.abort("ERR not done: " + *why);
+  if (const auto& refused = connection.prepared.level_refused)
+    return c.abort("ERR not done: " + refused->why_not);
   if (!connection.node.has_peer)
     return c.abort(refusal_text(refusal::stopped, true));
   connection.actions.emplace_back(client_action::raise_level{level});
@@ -62,6 +62,8 @@ dispatch_result require_level(const connection_call& c, feature_level level) {
   if (level > std::max(highest_unasked_level, c.connection.node.promised))
     return c.abort("ERR not done: this command needs feature level " + std::to_string(level)
                    + "; upgrade every member, and run troupe upgrade finish");
+  if (const auto& refused = c.connection.prepared.level_refused; refused && refused->may_lag)
+    return c.abort("CLUSTERDOWN this node has not caught up with a leader; nothing was done, try again in a moment");
   return await_level(c, level);
 }
 

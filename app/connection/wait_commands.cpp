@@ -88,7 +88,7 @@ struct wait_words {
   std::chrono::milliseconds timeout = {}; ///< 0: none.
 };
 
-wait_words read_wait(command_words arguments) {
+wait_words read_wait(command_words arguments, const node_state& node) {
   const auto followers = strict_integer(arguments[arguments.size() - 2]);
   const auto timeout = strict_integer(arguments.back());
   if (arguments.size() == 4) {
@@ -102,6 +102,9 @@ wait_words read_wait(command_words arguments) {
     return {not_an_integer};
   if (!timeout || *timeout < 0)
     return {timeout ? "ERR timeout is negative" : "ERR timeout is not an integer or out of range"};
+  if (has_feature(node.coming_level(), feature::redis_7_2)
+      && *timeout > INT64_MAX - std::max<std::int64_t>(node.unix_time(), 1))
+    return {commands::timeout_out_of_range};
   return {{},
           static_cast<std::size_t>(std::max<std::int64_t>(*followers, 0)),
           std::min<std::chrono::milliseconds>(std::chrono::milliseconds{*timeout}, std::chrono::hours{24 * 365})};
@@ -111,7 +114,7 @@ dispatch_result wait_for_followers(connection_call& c) {
   auto& connection = c.connection;
   if (!connection.requests.is_idle())
     return dispatch_result::postponed(); // The writes that it waits for are not answered yet.
-  const auto wanted = read_wait(c.arguments);
+  const auto wanted = read_wait(c.arguments, connection.node);
   if (!wanted.error.empty())
     return c.reject(wanted.error);
   const bool is_aof = c.size() == 4;
@@ -128,7 +131,7 @@ dispatch_result wait_for_followers(connection_call& c) {
 
 /// Nothing waits in a transaction.
 void queued_wait(node_call& c) {
-  const auto error = read_wait(c.arguments).error;
+  const auto error = read_wait(c.arguments, c.node).error;
   error.empty() ? c.reply.raw(wait_reply(c.node.certain_followers(), c.size() == 4)) : c.reply.error(error);
 }
 

@@ -160,7 +160,7 @@ void keyspace::note_change(std::string_view key, std::uint64_t hash, for_watcher
   shared_->changed_at[bucket] = shared_->clock.index;
   if (!shared_->watches.is_empty() && change == for_watchers::counts) [[unlikely]]
     shared_->watches.erase({number_, hash});
-  if (auto* log = shared_->context.keys) [[unlikely]]
+  if (auto* log = shared_->context.keys; log != nullptr && change != for_watchers::is_hidden) [[unlikely]]
     log->note_change(key);
 }
 

@@ -141,8 +141,8 @@ struct shared_state {
 template <class T>
 class opened;
 
-/// Whether a change fails the transactions that watch its key.
-enum class for_watchers : bool { is_ignored, counts };
+/// Whether a change fails the transactions that watch its key. A hidden one does not even invalidate it.
+enum class for_watchers : std::uint8_t { is_hidden, is_ignored, counts };
 
 /// The keys of one database. A key is gone as soon as the log's time is past its deadline, whether or not it was
 /// removed yet; only entries move that time, so all replicas agree. No key expires during an import.

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <chrono>
 #include <deque>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -31,6 +32,7 @@ public:
   /// Adds an entry and keeps the `most` newest. Merges it with an equal entry among the last ten, if that is at most a
   /// minute old.
   void add(entry one, std::size_t most) {
+    ++totals_[one.reason];
     constexpr std::size_t longest = 1024; // Untrusted clients choose these texts.
     for (auto* text : {&one.object, &one.user, &one.client})
       *text = text->substr(0, longest);
@@ -53,7 +55,14 @@ public:
   /// Returns the entries, newest first.
   [[nodiscard]] const std::deque<entry>& entries() const { return entries_; }
 
+  /// Returns how many denials have had this reason since `reset_totals`. `clear` does not change that.
+  [[nodiscard]] std::uint64_t total(std::string_view reason) const {
+    return totals_.contains(reason) ? totals_.at(reason) : 0;
+  }
+  void reset_totals() { totals_.clear(); }
+
 private:
+  std::map<std::string_view, std::uint64_t> totals_;
   std::deque<entry> entries_;
   std::uint64_t next_id_ = 0;
 };

@@ -106,6 +106,7 @@ struct node_state {
   }
   void reset_statistics() {
     statistics.reset();
+    denials.reset_totals();
     traffic = {};
     expired_keys = evicted_keys = keyspace_hits = keyspace_misses = 0;
   }
@@ -133,6 +134,7 @@ struct node_state {
   feature_level level = 1;       ///< The feature level in force.
   feature_level promised = 1;    ///< The level in force is not above this, though `level` may lag after a restart.
   feature_level supported = highest_feature_level;
+  feature_level agreed = 0; ///< While `level` lags: what all members have promised, and so can decode. 0 if unknown.
   /// Returns the level that is in force, or soon will be. The node's own replies follow it, but no entry may.
   [[nodiscard]] feature_level coming_level() const { return std::max(level, promised); }
   bool has_peer = true;     ///< False once the peer has stopped.

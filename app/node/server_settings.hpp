@@ -37,6 +37,7 @@ enum class treatment : std::uint8_t {
   obeyed,  ///< The value takes effect.
   kept,    ///< Tunes something that only Redis has. The value is shown, and has no effect.
   ignored, ///< Like `kept`, but programs could notice in Redis. Another value than the default logs a warning.
+  unlike,  ///< Like `ignored`, but Troupe does not follow the default either. Any value logs a warning.
   unable,  ///< Only the current value is accepted: Troupe supports no other.
   fixed,   ///< Immutable at run time, as in Redis.
   guarded, ///< Protected: no client may name a file on the server.

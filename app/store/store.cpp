@@ -322,6 +322,8 @@ void store::add_statistics(commands::store_statistics& to) {
   to.last_backup = std::max(to.last_backup, shared.notes.last_backup());
   to.is_importing = to.is_importing || shared.notes.is_importing();
   to.watched_keys += shared.watches.size();
+  to.blocking_keys += state_.waiting.blocking_keys();
+  to.group_blocking_keys += state_.waiting.group_blocking_keys();
   to.session_bytes += state_.sessions.bytes();
   to.script_bytes += catalog.source_bytes() + catalog.library_bytes();
   to.scripts += catalog.source_count();

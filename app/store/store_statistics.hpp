@@ -44,6 +44,9 @@ struct store_statistics {
 
   std::map<std::uint32_t, std::uint64_t> arrived_bytes = {}; ///< By shard: see `hosted_shard::arrived_bytes`.
   std::vector<std::uint64_t> shard_bytes = {};               ///< By shard: its part of `live_bytes`.
+
+  std::uint64_t blocking_keys = 0;       ///< Keys that clients are blocked on.
+  std::uint64_t group_blocking_keys = 0; ///< Those among them with a blocked XREADGROUP.
 };
 
 /// Nothing that is replicated depends on these.

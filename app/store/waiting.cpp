@@ -182,7 +182,8 @@ bool waiting_clients::enqueue(kv::databases& all, const client_key& who, client&
     all.shared().awaited_keys.insert(one.keys.back());
     auto& queue = queues_[one.keys.back()];
     queue.line.emplace(one.since, who);
-    queue.group_readers += one.reads_group ? 1 : 0;
+    if (one.reads_group && ++queue.group_readers == 1)
+      ++group_blocking_keys_;
   }
   return true;
 }
@@ -193,7 +194,8 @@ void waiting_clients::leave_queue(kv::databases& all, client& one) {
     --all.shared().awaited[bucket_of(key.first, key.second)];
     const auto queue = queues_.find(key);
     queue->second.line.erase(one.since);
-    queue->second.group_readers -= one.reads_group ? 1 : 0;
+    if (one.reads_group && --queue->second.group_readers == 0)
+      --group_blocking_keys_;
     if (queue->second.line.empty()) {
       queues_.erase(queue);
       all.shared().awaited_keys.erase(key);

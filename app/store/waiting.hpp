@@ -49,6 +49,11 @@ public:
       serve_touched(all);
   }
 
+  /// Returns how many keys have a blocked client.
+  [[nodiscard]] std::size_t blocking_keys() const { return queues_.size(); }
+  /// Returns how many keys have a blocked XREADGROUP.
+  [[nodiscard]] std::size_t group_blocking_keys() const { return group_blocking_keys_; }
+
   /// Returns when the first held elements go back; 0 if there are none.
   [[nodiscard]] std::int64_t next_due() const { return held_.empty() ? 0 : held_.begin()->first; }
   /// Returns the clients that were served or dropped since the last call. Their nodes must ask about them.
@@ -120,6 +125,7 @@ private:
   std::uint64_t hash_ = 0;                       ///< The sum of all clients' hashes.
   std::map<node_start, std::size_t> kept_bytes_; ///< Of large replies.
   std::map<awaited_key, queue> queues_;
+  std::size_t group_blocking_keys_ = 0;
   std::set<std::pair<std::int64_t, client_key>> held_; ///< Sorted by when the elements go back.
   std::vector<waiter_id> changed_;
 };

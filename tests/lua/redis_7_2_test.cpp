@@ -1,4 +1,5 @@
 // Where Redis 7.0 and 7.2 differ, the feature level decides. `script/soak newer` compares far more with Redis 7.2.
+#include "app/admin/info.hpp"
 #include "tests/lua/scripted_gateway.hpp"
 
 #include <doctest/doctest.h>
@@ -121,6 +122,20 @@ TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a consumer that gets nothing is cr
   }
 }
 
+TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a consumer that gets nothing invalidates nothing") {
+  ask("XGROUP CREATE s g $ MKSTREAM\r\nHELLO 3\r\nCLIENT TRACKING ON\r\nXLEN s");
+  for (const auto* each : {"XREADGROUP GROUP g c STREAMS s >", "XCLAIM s g c 0 1-1", "XAUTOCLAIM s g c 0 0"})
+    CHECK(on(each) == "");
+  CHECK(on("XADD s * f v") == ">2 invalidate *1 s");
+}
+
+TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: COMMAND GETKEYS takes a command without arguments") {
+  CHECK(ask("COMMAND GETKEYS ping")
+        == either("-ERR wrong number of arguments for 'command|getkeys' command",
+                  "-ERR The command has no key arguments"));
+  CHECK(ask("COMMAND INFO command|getkeys").starts_with("*1 *10 command|getkeys " + either(":-4", ":-3")));
+}
+
 TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: trimmed entries are no part of a group's lag") {
   ask("XADD s 1-1 f v\r\nXGROUP CREATE s g $ ENTRIESREAD 1\r\nXADD s 2-1 f v\r\nXADD s MAXLEN 1 3-1 f v");
   CHECK(ask("XINFO GROUPS s").ends_with(either("lag :2", "lag :1")));
@@ -137,6 +152,8 @@ TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: more arguments are out of range") 
         == either("+OK", "-ERR The ID specified in XSETID is smaller than current max_deleted_entry_id"));
   has_log_time = true;
   CHECK(ask("BLPOP l 9223372036854775") == either("*2 l a", "-ERR timeout is out of range"));
+  CHECK(ask("WAIT 0 9223372036854775807") == either(":0", "-ERR timeout is out of range"));
+  CHECK(ask("WAITAOF 0 0 9223372036854775807") == either("*2 :1 :0", "-ERR timeout is out of range"));
 }
 
 TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a node replies the same while its level lags after a restart") {
@@ -145,6 +162,15 @@ TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a node replies the same while its 
   core.node().promised = std::exchange(core.node().level, 1);
   CHECK(ask("HELLO").find("version 7.2.4") != std::string::npos);
   CHECK(ask("ACL DRYRUN u get k") == denial);
+}
+
+TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a read follows a lagging level only once all members have promised it") {
+  const auto score = either("0.10000000000000001", "0.1");
+  core.node().promised = std::exchange(core.node().level, 3);
+  ask("ZADD z 0.1 a");
+  CHECK(ask("ZSCORE z a") == "0.10000000000000001");
+  core.node().agreed = core.node().promised;
+  CHECK(ask("ZSCORE z a") == score);
 }
 
 TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: ACL has other words, and a failed HELLO does not log in") {
@@ -161,6 +187,32 @@ TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: ACL has other words, and a failed 
   CHECK(ask("EVAL \"redis.call('get','k')\" 0")
             .starts_with(either("-ERR The user executing the script",
                                 "-ERR ACL failure in script: No permissions to access a key")));
+}
+
+TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: INFO counts denials until the statistics are reset") {
+  const auto counts = [&] { return doctest::String{info_text({}, core.node(), "stats ", 0).c_str()}; };
+  ask("ACL SETUSER u on >secret +@all -set\r\nAUTH u wrong\r\nAUTH u secret\r\nSET k v\r\nSET k v");
+  ask("GET k\r\nGET l\r\nEVAL \"redis.call('get','k')\" 0\r\nPUBLISH c m\r\nACL LOG RESET");
+  CHECK(counts()
+        == doctest::Contains("acl_access_denied_auth:1\r\nacl_access_denied_cmd:2\r\n"
+                             "acl_access_denied_key:3\r\nacl_access_denied_channel:1\r\n"));
+  core.node().reset_statistics();
+  CHECK(counts() == doctest::Contains("acl_access_denied_key:0\r\n"));
+}
+
+TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: INFO counts the keys that clients are blocked on") {
+  const auto counts = [&] {
+    store.add_statistics(core.node().stores = {});
+    return doctest::String{info_text({}, core.node(), "clients ", 0).c_str()};
+  };
+  ask("XGROUP CREATE s g $ MKSTREAM\r\nBLPOP a b 0");
+  for (int readers = 0; readers < 2; ++readers)
+    ask(client_comes(), "XREADGROUP GROUP g c BLOCK 0 STREAMS s >");
+  for (int readers = 2; readers > 0; --readers) {
+    CHECK(counts() == doctest::Contains("total_blocking_keys:3\r\ntotal_blocking_keys_on_nokey:1\r\n"));
+    on("XADD s * f v");
+  }
+  CHECK(counts() == doctest::Contains("total_blocking_keys:2\r\ntotal_blocking_keys_on_nokey:0\r\n"));
 }
 
 TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a script tracks only the keys that it reads") {

@@ -39,6 +39,25 @@ class ClientPort(Case):
         self.assertEqual(re.findall('option_ignored option="(.*?)"', node.output()),
                          ["CONFIG SET lfu-log-factor", "CONFIG SET replica-priority", "CLIENT NO-EVICT"])
 
+    def test_a_default_that_troupe_does_not_follow_logs_a_warning_too(self):
+        [node] = self.cluster(1)
+        node("CONFIG", "SET", "cluster-require-full-coverage", "yes", "slave-read-only", "yes")
+        node("CONFIG", "SET", "locale-collate", "de_DE")
+        node.wait_for_line("SET locale-collate\" ")
+        self.assertEqual(re.findall('option_ignored option="CONFIG SET (.*?)"', node.output()),
+                         ["cluster-require-full-coverage", "replica-read-only", "locale-collate"])
+
+    def test_a_node_that_restarts_without_a_quorum_blames_no_upgrade_and_no_founding(self):
+        for shape in [], ["--sharded"]:
+            node, *others = self.cluster(3, "--client-deadline", "1s", *shape, level=4)
+            for each in node, *others:
+                each.kill()
+            node.start()
+            wait_for(lambda: node("PING"), "the node")
+            self.assertRaisesRegex(redis.ResponseError, "^CLUSTERDOWN", node, "SUBSCRIBE", "news")
+            self.troupe("status", "--at", node.address).require_end(3, "or already there")
+        self.troupe("shard", "status", "--at", node.address).require_end(3, "until it has caught up with a leader")
+
     def test_it_has_the_server_commands_of_newer_releases(self):
         [node] = self.cluster(1, level=3)
         self.assertEqual(node.info("redis_version"), "7.2.4")

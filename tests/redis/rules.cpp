@@ -184,8 +184,7 @@ bool stays_as_in_7_0(const words& command) {
   const auto number = command.size() > 2 ? std::fabs(std::strtod(command[2].c_str(), nullptr)) : 0;
   const bool overflows_in_redis = (name == "lset" && number >= 0x1p31) || (name == "restore" && number > 9e18);
   return overflows_in_redis || name == "dump" || (name == "object" && has_word(command, "ENCODING"))
-      || (name == "function" && has_word(command, "DUMP") && command.size() == 2)
-      || (name == "command" && has_word(command, "GETKEYS") && command.size() == 3); // Only the error's words differ.
+      || (name == "function" && has_word(command, "DUMP") && command.size() == 2);
 }
 
 bool is_promised(const words& command, oracle& redis) {

@@ -194,7 +194,9 @@ exit_code print_shards(const node_status& status, output_format format) {
   if (const auto warning = down_shards_warning(status); !warning.empty())
     std::cerr << "troupe shard: " << warning << '\n';
   const auto is_down = [](const auto& group) { return group.at("leader").is_null() && group.at("shards") > 0; };
-  return std::ranges::any_of(shards.at("groups"), is_down) ? exit_code::no_leader : exit_code::ok;
+  const auto& groups = shards.at("groups");
+  const bool lacks_leader = groups.empty() ? status.leader == nobody : std::ranges::any_of(groups, is_down);
+  return lacks_leader ? exit_code::no_leader : exit_code::ok;
 }
 
 } // namespace
@@ -224,7 +226,10 @@ std::string shard_table_text(const node_status& status) try {
                         last.at("seconds_ago").dump(), last.at("shard").dump(), last.at("from").dump(),
                         last.at("to").dump(), in_plain(last.at("why").get<std::string>(), 200));
   if (shards.at("groups").empty())
-    return text + "the groups are not founded yet\n";
+    return text
+        + (status.leader == nobody || status.applied < status.last
+               ? "this node knows no groups until it has caught up with a leader\n"
+               : "the groups are not founded yet\n");
   return shards.at("to_move") == 0 ? text : text + "shards left to move: " + shards.at("to_move").dump() + '\n';
 } catch (const nlohmann::json::exception&) {
   return "\nthis program cannot read the node's list of groups: see --output json\n";

@@ -127,7 +127,7 @@ void add_what_to_play(std::vector<setting>& table) {
       any_text(about("plan", "Play these faults, a line each, instead of drawn ones."), "FILE", &sim_settings::plan));
   table.push_back(any_text(about("scenario",
                                  "Play a hand-written story, with the seed that it names, or with --seed and --seeds. "
-                                 "See docs/simulator.md and stage/scenarios."),
+                                 "See docs/reference/scenarios.md and stage/scenarios."),
                            "FILE", &sim_settings::scenario));
   table.push_back(
       any_text(about("mutant", "Turn this bug on, in a build of the preset mutants. See script/mutants --list."),

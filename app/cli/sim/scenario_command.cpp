@@ -76,7 +76,7 @@ prepared_command prepare_scenario(const sim_settings& settings) {
                          + "\nSee troupe sim --help\n"};
   auto parsed = parse_scenario(read.text, settings.scenario);
   if (const auto* wrong = std::get_if<scenario_error>(&parsed))
-    return early_end{exit_code::usage, "troupe sim: " + to_string(*wrong) + "\nSee docs/simulator.md\n"};
+    return early_end{exit_code::usage, "troupe sim: " + to_string(*wrong) + "\nSee docs/reference/scenarios.md\n"};
   return [&settings, story = std::get<scenario>(std::move(parsed))] { return play_story(story, settings); };
 }
 

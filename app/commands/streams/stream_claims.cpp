@@ -219,10 +219,11 @@ void xclaim(call& c) {
   }
   reply_claimed(c, found.stream, claimed, options.only_ids); // First: if it is too large nothing is claimed.
   const bool moves_last = options.last > found.last;
-  if (claimed.empty() && gone.empty() && !moves_last && !c.has_level(feature::redis_7_2))
+  const bool is_empty = claimed.empty() && gone.empty() && !moves_last;
+  if (is_empty && !c.has_level(feature::redis_7_2))
     return;
 
-  auto stream = open_bookkeeping(c, c[1]);
+  auto stream = open_bookkeeping(c, c[1], is_empty);
   const auto now = stream.now();
   if (moves_last) {
     auto moved = *stream->find_group(c[2]);
@@ -288,9 +289,10 @@ void xautoclaim(call& c) {
   c.reply.array(gone.size());
   for (const auto id : gone)
     say(c.reply, id);
-  if (taken.empty() && gone.empty() && !c.has_level(feature::redis_7_2))
+  const bool is_empty = taken.empty() && gone.empty();
+  if (is_empty && !c.has_level(feature::redis_7_2))
     return;
-  auto stream = open_bookkeeping(c, c[1]);
+  auto stream = open_bookkeeping(c, c[1], is_empty);
   const auto now = stream.now();
   for (const auto id : gone)
     stream->erase_delivery(now, group, id);

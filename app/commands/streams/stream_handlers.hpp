@@ -33,8 +33,9 @@ void quietly(call& c) {
 }
 
 /// Opens a stream that is there, to change its groups or its last id. As in Redis, WATCH ignores such a change.
-inline kv::opened<kv::stream_value> open_bookkeeping(call& c, std::string_view key) {
-  return {c.db, key, kv::for_watchers::is_ignored};
+/// A poll that `is_empty` only notes its consumer, and invalidates nothing.
+inline kv::opened<kv::stream_value> open_bookkeeping(call& c, std::string_view key, bool is_empty = false) {
+  return {c.db, key, is_empty ? kv::for_watchers::is_hidden : kv::for_watchers::is_ignored};
 }
 
 void xread(call& c);

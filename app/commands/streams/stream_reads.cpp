@@ -171,7 +171,7 @@ void reply_held(call& c, const stream_read& wanted, const stream_value& stream, 
 
 void note(call& c, const stream_read& wanted, std::string_view key, given& to) {
   const quiet_change quiet{c};
-  auto stream = open_bookkeeping(c, key);
+  auto stream = open_bookkeeping(c, key, !to.is_told);
   const auto group = to.group.number;
   const auto known = stream->find_consumer(group, wanted.consumer);
   if (!known)

@@ -457,8 +457,9 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
   }
   GIVEN("sections of INFO") {
     CHECK_EQ(node.ask(client, "INFO clients KEYSPACE\r\n"),
-             "$173\r\n# Clients\r\nconnected_clients:1\r\nmaxclients:10\r\nblocked_clients:0\r\ntracking_clients:0\r\n"
-             "cluster_connections:0\r\ntotal_watched_keys:0\r\nclients_in_timeout_table:0\r\n\r\n# Keyspace\r\n\r\n");
+             "$228\r\n# Clients\r\nconnected_clients:1\r\nmaxclients:10\r\nblocked_clients:0\r\ntracking_clients:0\r\n"
+             "cluster_connections:0\r\ntotal_watched_keys:0\r\nclients_in_timeout_table:0\r\n"
+             "total_blocking_keys:0\r\ntotal_blocking_keys_on_nokey:0\r\n\r\n# Keyspace\r\n\r\n");
     const auto raft = node.ask(client, "INFO raft\r\n");
     CHECK_NE(raft.find("raft_role:leader\r\n"), std::string::npos);
     CHECK_NE(raft.find("raft_has_say:1\r\n"), std::string::npos);
