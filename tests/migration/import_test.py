@@ -517,11 +517,19 @@ class SourceFailover(Case):
             new("INCR", "n")
             new.arguments += ["--replicaof", "no", "one"]
             restarted = (old, new)[side]
-            restarted("SAVE")
+            wait_for(lambda: restarted("SAVE"), "the end of the save for the importer")
             restarted.kill()
             restarted.start()
             wait_for(lambda: restarted("DBSIZE"), "the restart")
             start_import(self, old, [node], "--finish").wait_for_line(f"promoted; go on with --from {new.address}")
+
+    def test_a_promoted_replica_of_a_replica_counts(self):
+        (master, replica), [node] = self.pair(), self.cluster(1, level=3)
+        far = self.source("--replicaof", "127.0.0.1", replica.port)
+        wait_for(lambda: far("EXISTS", "n"), "the second replica")
+        follow(self, master, [node]).kill()
+        far("REPLICAOF", "NO", "ONE")
+        start_import(self, master, [node], "--finish").wait_for_line(f"promoted; go on with --from {far.address}")
 
     def test_a_dead_replica_and_another_name_of_the_master_do_not_prevent_the_switch(self):
         (master, replica), [node] = self.pair(), self.cluster(1, level=3)
@@ -568,6 +576,30 @@ class SourceFailover(Case):
         wait_for(lambda: new("INCR", "b"), "the new master")
         start_import(self, new, [node], "--finish").require_end(0, "resumed at offset")
         self.assertEqual(node("GET", "b"), b"2")
+
+
+class ClusterPartition(Case):
+    def test_a_takeover_counts_that_no_master_has_learned_of(self):
+        (masters, _), [node] = redis_cluster(self, "--cluster-node-timeout", 600_000), self.cluster(1, level=3)
+        new = cluster_node(self)
+        for each in masters:
+            new("CLUSTER", "MEET", "127.0.0.1", each.port, each.bus)
+
+        def replicate(master):
+            name = master("CLUSTER", "MYID")
+            wait_for(lambda: new("CLUSTER", "REPLICATE", name), "the new node")
+            wait_for(lambda: all(each("CLUSTER", "REPLICAS", name) for each in masters), "the gossip")
+            wait_for(lambda: new.info("master_replid") == master.info("master_replid"), "the replica")
+        replicate(masters[0])
+        importer = follow(self, masters[0], [node])
+        replicate(masters[1])  # A replica that migrates is not promoted.
+        verdicts = importer.output().count("switching is safe")
+        masters[0]("INCR", "b")
+        importer.wait_for_line("switching is safe", verdicts + 1)
+        for each in masters:
+            each("CLUSTER", "FORGET", new("CLUSTER", "MYID"))
+        new("CLUSTER", "FAILOVER", "TAKEOVER")
+        importer.wait_for_line(f"promoted; go on with --from {new.address}")
 
 
 class SlotCommands(Case):

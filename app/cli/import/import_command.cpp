@@ -206,13 +206,15 @@ private:
         if (resumes)
           added.replicas.add(stored.replicas);
       added.replicas.note_master(status);
+      if (masters.size() == 1 && added.link.needs_master())
+        added.replicas.explore(settings_.source_access);
       if (const auto& master = status.replica_of)
         print("the source is a replica: before the switch, pause its master " + in_plain(to_string(*master), 300)
               + ", and let the replica catch up");
     }
   }
 
-  /// Only the position of a single master has space for its replicas. In a Redis Cluster, the others report a failover.
+  /// Only the position of a single master has space for its replicas. A Redis Cluster remembers them itself.
   [[nodiscard]] source_position position_at(const followed_source& from, std::int64_t offset, unsigned database) const {
     source_position position{from.link.history(), offset, database, from.link.needs_master()};
     if (sources_.size() == 1 && target_->limits().has_newer_commands)
@@ -442,15 +444,29 @@ private:
         && (status.replicas.empty() || std::ranges::count(from.replicas.all(), named) > 0);
   }
 
+  /// Returns a master that has replaced one of the source's, if a replica shows one.
+  std::optional<endpoint> ask_replicas() {
+    std::set<std::string> followed;
+    for (const auto& each : sources_)
+      followed.insert(each.link.history());
+    const auto notify = [this](const std::string& line) { print(line); };
+    for (auto& each : sources_) {
+      const auto began = now();
+      if (each.link.needs_master())
+        if (auto found = each.replicas.find_successor(followed, settings_.source_access, notify))
+          return found;
+      if (now() - began >= 1s)
+        receive_streams();
+    }
+    return std::nullopt;
+  }
+
   /// Asks every master for its role, its slots and its offset. Throws if one is no longer the master of those slots.
   source_report ask_masters(bool is_quiet) {
     std::int64_t sum = 0;
     std::set<std::string> topologies;
+    const auto successor = is_quiet ? ask_replicas() : std::nullopt;
     for (auto& each : sources_) {
-      const auto notify = [this](const std::string& line) { print(line); };
-      const auto successor = is_quiet && sources_.size() == 1 && each.link.needs_master()
-          ? each.replicas.find_successor(settings_.source_access, notify)
-          : std::nullopt;
       const auto its = each.link.status(); // Last, so that its offset is fresh.
       if (its && its->has_lost_master)
         return {{}, "is a replica that has lost its master"};
@@ -462,15 +478,15 @@ private:
         return {{}, "has just changed its replicas or its replication id"};
       if (const auto& named = each.sentinel_master; named && is_replaced_by(*named, each, *its))
         return {{}, "is not the master that Sentinel names; go on with --from " + in_plain(to_string(*named), 300)};
-      if (successor)
-        return {{},
-                "has a replica that was promoted; go on with --from " + in_plain(to_string(*successor), 300)
-                    + ", or stop that server if your service does not use it"};
       sum += its->offset;
       topologies.insert(its->topology);
     }
     if (topologies.size() > 1) // A master that is cut off does not know that it was replaced.
       return {{}, "has masters that disagree on who owns the slots, as in a failover; see redis-cli --cluster check"};
+    if (successor)
+      return {{},
+              "has a replica that was promoted; go on with --from " + in_plain(to_string(*successor), 300)
+                  + ", or stop that server if your service does not use it"};
     return {sum};
   }
 

@@ -97,6 +97,7 @@ source_status replication_link::checked(source_status status, const resp_reply& 
       fail({resp_reply::kind::error,
             "slots have moved to or from it, so a copy could lack keys; import while no slot moves"});
     status.topology = cluster.topology();
+    status.replicas.insert(status.replicas.end(), cluster.own_replicas.begin(), cluster.own_replicas.end());
   }
   if (status.replica_of && needs_master_)
     fail({resp_reply::kind::error,

@@ -74,6 +74,7 @@ void sentinel_choice::note(const std::string& hello) {
 source_cluster::source_cluster(const std::string& nodes, const endpoint& asked) {
   enum column : std::size_t { id, address, flags, master, first_slot = 8 };
   std::map<std::string, source_master> all;
+  std::map<std::string, std::string> master_of;
   std::string owner;
   std::istringstream in{nodes};
   for (std::string line; std::getline(in, line);) {
@@ -87,6 +88,7 @@ source_cluster::source_cluster(const std::string& nodes, const endpoint& asked) 
       owner = words[master] == "-" ? own_id : words[master];
     } else {
       node.address = address_in(words[address], asked);
+      master_of[node.id] = words[master];
       node.announced_name = announced_name_in(words[address]);
     }
     for (std::size_t i = first_slot; i < words.size(); ++i) {
@@ -97,6 +99,8 @@ source_cluster::source_cluster(const std::string& nodes, const endpoint& asked) 
   for (const auto& [name, node] : all) {
     if (name == owner)
       own_slots = node.slots;
+    if (master_of[name] == own_id && node.address.port != 0)
+      own_replicas.push_back(node.address);
     if (node.slots.any())
       masters.push_back(node);
   }

@@ -47,6 +47,7 @@ struct source_cluster {
   std::string own_id;
   std::vector<source_master> masters; ///< Those that have slots.
   std::bitset<slot_count> own_slots;  ///< Of the node, or of its master.
+  std::vector<endpoint> own_replicas; ///< Also those that are cut off.
   bool is_migrating = false;          ///< The node is giving a slot away.
 };
 
