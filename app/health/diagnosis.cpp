@@ -174,6 +174,7 @@ void diagnosis::check_leader() {
   std::size_t voters = 0;
   std::vector<peer_id> missing;
   std::vector<peer_id> unable;
+  std::vector<peer_id> damaged;
   for (const auto& each : members_) {
     if (!is_voting(each))
       continue;
@@ -184,6 +185,8 @@ void diagnosis::check_leader() {
       missing.push_back(id);
     else if (each.report && (!each.report->can_vote || each.report->sync_pending_for >= hanging_sync))
       unable.push_back(id);
+    if (each.is_reachable && each.report && !each.report->can_vote)
+      damaged.push_back(id);
   }
   const auto quorum = voters / 2 + 1;
   const auto linked = voters - missing.size();
@@ -197,6 +200,10 @@ void diagnosis::check_leader() {
          running >= quorum ? "enough voters are running: repair the links, and ask troupe status at another node"
                            : "bring back " + std::to_string(quorum - linked)
                  + " of them; if their disks are lost for good, see troupe recover --help"});
+  else if (!damaged.empty() && voters - damaged.size() < quorum)
+    problems_.push_back(
+        {"no_quorum", nobody, "no quorum: " + needed + ", and " + node_names(damaged) + " cannot vote",
+         "too many logs are damaged for a repair; keep all directories, and see troupe recover --help"});
   else if (linked - unable.size() < quorum && !unable.empty())
     problems_.push_back({"no_quorum", nobody, "no quorum: " + needed + ", and " + node_names(unable) + " cannot vote",
                          "repair what is listed for " + node_names(unable) + ", or bring back another voter"});
@@ -346,7 +353,7 @@ void diagnosis::check_log(const member_health& one) {
   const auto* led = leader != nullptr ? leader->follower(id) : nullptr;
   if (one.report && !one.report->can_vote)
     problems_.push_back({"cannot_vote", id, node_name(id) + " cannot vote: its log was damaged",
-                         "keep it running: a leader repairs its log"});
+                         "keep it running: a leader repairs its log, if the others can elect one"});
   else if (led != nullptr && led->behind_for >= lagging_after && led->is_connected && !has_problem(id))
     problems_.push_back({"lagging", id,
                          node_name(id) + " lags: it has been behind for " + rounded_time(led->behind_for)

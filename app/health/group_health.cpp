@@ -101,6 +101,9 @@ cluster_problem leaderless_problem(const sharding::shard_view& view, const peer_
             "enough of the nodes " + members + " run; ask again in a few seconds, then check the links between them"};
   if (!absent.split.empty())
     return {"group_down", nobody, text, needs + absent.cause() + "; repair the network between them"};
+  if (absent.all.size() - members_that_are(replica_health::damaged, view, group).size() < absent.quorum())
+    return {"group_down", nobody, text,
+            needs + absent.cause() + "; too many logs are damaged, so see troupe shard repair " + troupe::text(group)};
   if (absent.unreachable.empty())
     return {"group_down", nobody, text, needs + absent.cause() + "; keep them running, and check their logs"};
   return {"group_down", nobody, text,

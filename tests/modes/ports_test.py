@@ -72,6 +72,24 @@ class ClientPort(Case):
         self.assertIn(b"entry-id", node("ACL", "LOG")[0])
 
 
+class DamagedLogs(Case):
+    def test_two_of_three_get_a_remedy_that_needs_no_leader(self):
+        for shape, log, remedy in ([], "log", "troupe recover"), (["--sharded"], "groups/1", "troupe shard repair 1"):
+            nodes = self.cluster(3, *shape, level=4)
+            folders = [self.folder / f"data-{each.port}" for each in nodes[1:]]
+            segments = [each / log / "0000000000000001.log" for each in folders]
+            wait_for(lambda: all(each.exists() and any(each.read_bytes()[512:1024]) for each in segments), "records")
+            for each in nodes:
+                each.kill()
+            for segment in segments:
+                with open(segment, "r+b") as file:
+                    file.write(bytes(4096))
+            self.troupe("log", "verify", folders[0]).require_end(5, "they repair bad records")
+            for each in nodes:
+                each.start()
+            wait_for(lambda: re.search(f"too many logs[^\"]*{remedy}", nodes[0]("TROUPE", "STATUS").decode()), remedy)
+
+
 class SentinelPort(Case):
     def test_it_names_the_leader_and_the_other_sentinels_and_has_no_data(self):
         leader, node, other = leader_first(self.cluster(3, level=3, more_ports=[SENTINEL]))
