@@ -4,6 +4,7 @@
 #include "troupe/shards.hpp"
 
 #include <atomic>
+#include <filesystem>
 #include <mutex>
 
 namespace troupe::library {
@@ -90,7 +91,7 @@ struct seasoned_hosts : nodes_of<> {
   seasoned_hosts() {
     SUBCASE("without shards") {}
     SUBCASE("with shards") {
-      shards = 4;
+      shards = 6;
     }
     adjust = [this](node_config& config) {
       config.max_feature_level = level;
@@ -208,13 +209,30 @@ struct seasoned_hosts : nodes_of<> {
     }
   }
 
+  /// No call shows their logs. A snapshot's file goes once the log has no use for it.
+  void compact_data_groups() {
+    for (std::uint64_t i = 0; i < 10 * snapshot_entries; ++i)
+      add_one();
+    const auto groups = sharded(0).read_map().map.groups;
+    for (const auto& group : groups)
+      for (std::size_t host = 0; host < nodes.size(); ++host) {
+        const auto folder =
+            config(host).data_directory + "/groups/" + std::to_string(group.first.value()) + "/snapshots";
+        std::filesystem::path newest;
+        REQUIRE(eventually([&] {
+          add_one();
+          if (newest.empty())
+            for (const auto& each : std::filesystem::directory_iterator{folder})
+              newest = each.path().extension() == ".snap" ? std::max(newest, each.path()) : newest;
+          return !newest.empty() && !std::filesystem::exists(newest);
+        }));
+      }
+  }
+
   /// "Dropping the logged hashes".
   void compact() {
-    if (shards > 0) {
-      for (std::uint64_t i = 0; i < 10 * snapshot_entries; ++i)
-        add_one();
-      return;
-    }
+    if (shards > 0)
+      return compact_data_groups();
     const auto last = (*this)[leader()].state().last;
     REQUIRE(at_all([&](const peer_state& each) {
       add_one();

@@ -44,7 +44,10 @@ TEST_CASE("disk trouble: no room for an arriving snapshot is a full disk, until 
   three.cluster.kill_hard(late);
   for (int key = 0; key < 120; ++key)
     three.set(peer_id{1}, std::to_string(key % 30), std::string(100'000, 'v'));
-  REQUIRE(comes_true([&] { return three.await_status(three.await_leader()).log_start > log_index{40}; }));
+  REQUIRE(comes_true([&] {
+    three.set(peer_id{1}, "0", std::string(100'000, 'v')); // One slow snapshot may have spanned most of those writes.
+    return three.await_status(three.await_leader()).log_start > log_index{40};
+  }));
   fill_up_to(three, disks, late, 1 << 20);
   three.start(late);
   await_disk_full(three, late, true);

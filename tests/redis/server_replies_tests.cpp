@@ -526,8 +526,9 @@ TEST_CASE("every category and every kind of key pattern allows the commands that
         && name != "client|no-touch" && !name.starts_with("sentinel|") && each.since < 3 && name != "waitaof"
         && name != "module" && name != "cluster|myshardid";
     std::replace(name.begin(), name.end(), '|', ' ');
+    const int arity = name.starts_with("command getkeys") ? 4 : each.arity; // As in Redis 7.0.
     if (each.subcommands.empty() && is_of_redis_7_0) // Without a source, Redis 7.0 checks no key of PFMERGE.
-      add(name, each.container != nullptr ? 2 : 1, name == "pfmerge" ? 3 : each.arity);
+      add(name, each.container != nullptr ? 2 : 1, name == "pfmerge" ? 3 : arity);
   }
   std::vector<std::string> rules{"+@all -@scripting", "+@all -@scripting %R~*", "+@all -@scripting %W~*"};
   for (const auto each : commands::category_names)
