@@ -85,7 +85,7 @@ TEST_CASE("needless damage: a segment's first record replaces its header, also a
     const auto disk = sound.copy();
     for (std::uint32_t number = 1; number <= last; ++number)
       if ((headers >> (number - 1) & 1U) != 0)
-        flip_bit_at(*disk, path(number), headers * 7 % segment_header_bytes);
+        flip_bit_at(*disk, path(number), std::size_t{7} * headers % segment_header_bytes);
     CHECK(read_whole_log(*disk, "d/log", owner).report.skipped);
     log_with_snapshots::require_all_entries(*disk, headers % 2 == 0);
     CHECK_FALSE(read_whole_log(*disk, "d/log", owner).report.skipped);
