@@ -262,9 +262,12 @@ data_directory::data_directory(file_system& files, std::string path, std::string
     content_.start_ids.insert(content_.start_ids.begin(), start_id_of(fresh_uuid));
     content_.start_ids.resize(std::min(content_.start_ids.size(), start_ids_kept));
   }
-  save();
   if (const auto room = path_ + "/identity.room"; files_.exists(room))
-    unless_full([&] { sync_file(files_, room); });
+    unless_full([&] {
+      if (!if_readable([&] { sync_file(files_, room); }))
+        files_.remove(room);
+    });
+  save();
   take_stock();
 }
 
@@ -499,14 +502,11 @@ bool data_directory::use_reserve(const std::string& text) {
 /// Reserves a block for the next write. On a full disk it uses the space of the previous identity.
 void data_directory::set_room_aside() {
   const auto path = path_ + "/identity.room";
-  if (files_.exists(path) && files_.open(path, open_mode::read)->is_overwritten_in_place())
-    return;
-  try {
+  unless_full([&] {
+    if (auto room = files_.exists(path) ? open_if_readable(files_, path) : nullptr; room && room->is_overwritten_in_place())
+      return;
     replace_durably(files_, path, std::string(room_bytes, '\0'));
-  } catch (const io_error& failure) {
-    if (!failure.is_lack_of_room())
-      throw;
-  }
+  });
 }
 
 } // namespace troupe

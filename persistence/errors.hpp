@@ -54,6 +54,19 @@ void unless_full(Call call) {
   static_cast<void>(if_room(call));
 }
 
+/// Makes the call. Returns false if the device has lost what the call needs; other errors are thrown.
+template <class Call>
+[[nodiscard]] bool if_readable(Call call) {
+  try {
+    call();
+  } catch (const io_error& failure) {
+    if (!failure.is_unreadable())
+      throw;
+    return false;
+  }
+  return true;
+}
+
 /// What a `storage_error` says about what lies on the disk.
 enum class damage {
   none,    ///< Sound as far as it was read, but not to be used: somebody else's, in use, or of a newer format.

@@ -45,8 +45,10 @@ recovered_log log_reader::read_good_part(const storage_error& cause, bool may_be
   auto number = hint.first_segment;
   while (number <= last && read_segment(number, last))
     ++number;
-  if (!log_.end) // Even the first header is lost, so the log begins anew.
-    enter(make_header(number, whole_blocks(readable_file{files_, segments.front()}.size_bytes()), 1));
+  if (!log_.end) { // Even the first header is lost, so the log begins anew.
+    const auto size_bytes = readable_file{files_, segments.front()}.size_bytes();
+    enter(make_header(number, whole_blocks(std::max<std::uint64_t>(size_bytes, segment_header_bytes)), 1));
+  }
   if (damages_ > 0 && !skipped_.cover(log_))
     throw *log_.report.skipped; // The device has read differently the second time.
 

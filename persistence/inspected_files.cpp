@@ -19,8 +19,9 @@ void refuse() {
 judged_snapshot judge(file_system& files, const std::string& directory, const snapshot_name& name,
                       const std::optional<disk_identity>& owner) {
   const auto path = directory + "/" + to_file_name(name);
-  judged_snapshot judged{{path, name.group, name.at, files.open(path, open_mode::read)->size(), {}}};
+  judged_snapshot judged{{path, name.group, name.at, 0, {}}};
   try {
+    judged.what.bytes = files.open(path, open_mode::read)->size();
     const auto its_own = owner ? owner : owner_in(files, path);
     judged.what.time = read_snapshot(files, directory, name, its_own.value_or(disk_identity{})).time;
   } catch (const damaged_snapshot& error) {

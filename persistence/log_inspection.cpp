@@ -132,6 +132,7 @@ private:
     if (votes.stale() > 0)
       complain(log_verdict::torn,
                {log_ + "/votes", std::nullopt, std::nullopt,
+                votes.stale() == 1 ? "1 copy is damaged or old: a start rewrites it from its twin" :
                 std::to_string(votes.stale()) + " copies are damaged or old: a start rewrites them from their twins"});
   }
 

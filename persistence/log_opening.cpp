@@ -4,6 +4,7 @@
 
 #include "persistence/loss.hpp"
 #include "persistence/new_beginning.hpp"
+#include "persistence/skipped_damage.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -73,8 +74,7 @@ log_storage::log_storage(file_system& files, std::string directory, log_options 
   remove_leftovers(files_, directory_, log.report); // Before more is written: they take room.
   if (report_.lost)
     cut_log(files_, directory_, log, *hint_, *report_.lost);
-  for (const auto& [number, salt] : log.salts) // Never retried: only a new start finds out what a failure has left.
-    sync_file(files_, directory_ + "/" + segment_name(number));
+  sync_segments(log);
   if (log.end)
     with_reserve(files_, directory_, [&] { make_durable(files_, directory_, log); });
   tidy_snapshots(); // Not before the starts in the log are durable that have no use for them.
@@ -110,6 +110,20 @@ void log_storage::judge(recovered_log& log) {
       throw;
     throw combined_error(report_.lost->cause, besides);
   }
+}
+
+/// A failed sync is never retried. Unless snapshots replace its segment, only a new start finds out what it has left.
+void log_storage::sync_segments(const recovered_log& log) {
+  skipped_damage skipped{files_, directory_, options_.identity};
+  for (const auto& [number, salt] : log.salts)
+    try {
+      sync_file(files_, directory_ + "/" + segment_name(number));
+    } catch (const io_error& failure) {
+      skipped.note_bad_segment(groups_, number);
+      if (!failure.is_unreadable() || number == log.end->segment.number || !skipped.cover(groups_, number))
+        throw;
+      report_.skipped = report_.skipped.value_or(storage_error{failure.path(), 0, failure.what()});
+    }
 }
 
 /// Takes up a log that was read.
@@ -208,6 +222,8 @@ void log_storage::begin_anew() {
 
 /// A crash may have come between a start and the removal of what it had no use for. Unless they are all there is.
 void log_storage::tidy_snapshots() {
+  for (auto& each : snapshots_.sync_all())
+    report_.damaged_snapshots.push_back(std::move(each));
   for (auto& name : snapshots_.open())
     report_.removed.push_back("snapshots/" + std::move(name));
   for (const auto& each : std::exchange(outdated_, {}))

@@ -138,6 +138,7 @@ private:
   void begin_anew();
   [[nodiscard]] log_start start_of(group_id group) const;
   void create();
+  void sync_segments(const recovered_log& log);
   void adopt(recovered_log log);
   [[nodiscard]] bool save_votes();
   void write_records(bool sync_follows);

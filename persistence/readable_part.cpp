@@ -17,19 +17,21 @@ constexpr std::uint64_t load_bytes = std::uint64_t{256} << 10;
 
 /// Nothing if the device cannot read it.
 std::optional<std::size_t> read_if_readable(file& source, std::uint64_t offset, std::span<char> into) {
-  try {
-    return source.read_at(offset, into);
-  } catch (const io_error& failure) {
-    if (!failure.is_unreadable())
-      throw;
-    return std::nullopt;
-  }
+  std::size_t got = 0;
+  return if_readable([&] { got = source.read_at(offset, into); }) ? std::optional{got} : std::nullopt;
 }
 
 } // namespace
 
+std::unique_ptr<file> open_if_readable(file_system& files, const std::string& path) {
+  std::unique_ptr<file> opened;
+  return if_readable([&] { opened = files.open(path, open_mode::read); }) ? std::move(opened) : nullptr;
+}
+
 readable_part read_readable(file_system& files, const std::string& path, std::uint64_t most_bytes) {
-  const auto source = files.open(path, open_mode::read);
+  const auto source = open_if_readable(files, path);
+  if (!source)
+    return {{}, 0, 0};
   readable_part part;
   part.size_bytes = source->size();
   part.bytes.resize(std::min(part.size_bytes, most_bytes));
@@ -75,7 +77,10 @@ bool is_zero(std::string_view bytes) {
 }
 
 readable_file::readable_file(file_system& files, const std::string& path)
-    : file_{files.open(path, open_mode::read)}, size_bytes_{file_->size()} {}
+    : file_{open_if_readable(files, path)}, size_bytes_{file_ ? file_->size() : 0} {
+  if (!file_)
+    unreadable_at_ = 0;
+}
 
 std::string_view readable_file::at(std::uint64_t offset, std::uint64_t bytes) {
   const auto end = std::min(unreadable_at_.value_or(size_bytes_), offset + bytes);

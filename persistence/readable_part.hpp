@@ -16,12 +16,15 @@ namespace troupe {
 /// The bytes of a file from its beginning on.
 struct readable_part {
   std::string bytes;
-  /// Of the file.
+  /// Of the file; 0 if the device cannot even open it.
   std::uint64_t size_bytes = 0;
   /// The device cannot read this byte, or one of the 4 KiB from here on: `bytes` ends before it. Nothing if all that
   /// was asked for is there.
   std::optional<std::uint64_t> unreadable_at = {};
 };
+
+/// Opens a file for reading. Returns null if the device has lost it as a whole.
+[[nodiscard]] std::unique_ptr<file> open_if_readable(file_system& files, const std::string& path);
 
 /// Reads a file, or its first `most_bytes`, up to the first block that the device cannot read (EIO).
 [[nodiscard]] readable_part read_readable(file_system& files, const std::string& path,

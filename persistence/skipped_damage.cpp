@@ -21,6 +21,13 @@ void skipped_damage::note_bad_entries(const record_header& header) {
   up_to = std::max(up_to, header.first + (header.count - 1));
 }
 
+void skipped_damage::note_bad_segment(const group_logs& groups, std::uint32_t segment) {
+  for (const auto& [group, log] : groups)
+    for (const auto& place : log.places())
+      if (place.segment <= segment) // Its earlier entries would keep the segment in the log.
+        damaged_up_to_[group] = place.last();
+}
+
 void skipped_damage::note_gap() {
   has_gap_ = true;
   damaged_up_to_.clear();
@@ -40,14 +47,14 @@ const std::vector<snapshot_mark>& skipped_damage::sound_snapshots(group_id group
   return snapshots_[group];
 }
 
-std::optional<std::map<group_id, log_start>> skipped_damage::find_starts(const recovered_log& log) {
+std::optional<std::map<group_id, log_start>> skipped_damage::find_starts(const group_logs& groups) {
   const auto is_known = [this](group_id group) { return damaged_up_to_.contains(group); };
-  if (log.groups.empty()
+  if (groups.empty()
       || (has_gap_ && !std::ranges::all_of(vote_file{files_, directory_, owner_, false}.groups(), is_known)))
     return std::nullopt;
   std::map<group_id, log_start> starts;
   for (const auto& [group, damaged] : damaged_up_to_) {
-    const auto& entries = log.groups.at(group);
+    const auto& entries = groups.at(group);
     if (damaged <= entries.start().before.index)
       continue;
     const auto first = entries.places().empty() ? log_index{} : entries.places().front().first;
@@ -60,11 +67,11 @@ std::optional<std::map<group_id, log_start>> skipped_damage::find_starts(const r
   return starts;
 }
 
-bool skipped_damage::cover(recovered_log& log) {
-  const auto starts = find_starts(log);
+bool skipped_damage::cover(group_logs& groups, std::uint32_t segment) {
+  const auto starts = find_starts(groups);
   if (starts)
     for (const auto& [group, start] : *starts)
-      log.groups.at(group).begin(start, false, log.salts.begin()->first);
+      groups.at(group).begin(start, false, segment);
   return starts.has_value();
 }
 

@@ -10,28 +10,37 @@
 
 #include <map>
 #include <string>
+#include <unordered_map>
 
 namespace troupe {
 
 /// Follows a log's reader, and knows for each group up to which index its entries may be damaged.
 class skipped_damage {
 public:
+  using group_logs = std::unordered_map<group_id, group_log>;
+
   skipped_damage(file_system& files, std::string directory, const disk_identity& owner)
       : files_{files}, directory_{std::move(directory)}, owner_{owner} {}
 
   /// Notes an entries record with a good header and a bad payload.
   void note_bad_entries(const record_header& header);
+  /// Notes that a segment may lose the entries that were read from it.
+  void note_bad_segment(const group_logs& groups, std::uint32_t segment);
   /// Notes that records of unknown content were skipped. They may belong to any group.
   void note_gap();
   void note_good(const record_header& header);
 
   /// Returns whether sound snapshots replace all damage in `log`, as far as that is read.
-  [[nodiscard]] bool is_covered(const recovered_log& log) { return find_starts(log).has_value(); }
+  [[nodiscard]] bool is_covered(const recovered_log& log) { return find_starts(log.groups).has_value(); }
   /// Lets each group's log begin at such a snapshot. The caller writes these starts. Returns `is_covered`.
-  [[nodiscard]] bool cover(recovered_log& log);
+  [[nodiscard]] bool cover(recovered_log& log) {
+    return !log.salts.empty() && cover(log.groups, log.salts.begin()->first);
+  }
+  /// The starts count as records of `segment` until they are written.
+  [[nodiscard]] bool cover(group_logs& groups, std::uint32_t segment);
 
 private:
-  [[nodiscard]] std::optional<std::map<group_id, log_start>> find_starts(const recovered_log& log);
+  [[nodiscard]] std::optional<std::map<group_id, log_start>> find_starts(const group_logs& groups);
   /// Reads a group's snapshots at its first call.
   [[nodiscard]] const std::vector<snapshot_mark>& sound_snapshots(group_id group);
 

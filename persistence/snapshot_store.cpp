@@ -101,12 +101,24 @@ const std::map<group_id, found_snapshots>& snapshot_store::read_all() {
   return read_before_;
 }
 
+std::vector<unusable_snapshot> snapshot_store::sync_all() {
+  std::vector<unusable_snapshot> unsynced;
+  for (auto& [group, found] : read_before_)
+    for (const auto all = std::exchange(found.whole, {}); const auto& each : all)
+      try {
+        sync_file(files_, directory_ + "/" + to_file_name({group, each.at}));
+        found.whole.push_back(each);
+      } catch (const io_error& failure) {
+        if (!failure.is_unreadable() || &each == &all.back())
+          throw;
+        unsynced.push_back({group, failure.path(), 0, failure.what()});
+      }
+  return unsynced;
+}
+
 std::vector<std::string> snapshot_store::open() {
   if (!files_.exists(directory_))
     files_.make_directories(directory_);
-  for (const auto& [group, found] : read_before_)
-    for (const auto& each : found.whole)
-      sync_file(files_, directory_ + "/" + to_file_name({group, each.at}));
   std::vector<std::string> removed;
   for (const auto& name : files_.list(directory_))
     if (name.ends_with(draft_suffix) && name.find(draft_infix) != name.npos) {

@@ -62,6 +62,10 @@ public:
   /// is not ours, of an unknown format, or under the name of another.
   [[nodiscard]] const std::map<group_id, found_snapshots>& read_all();
 
+  /// Makes the contents durable that `read_all` has found. Returns older snapshots that the device cannot sync, which
+  /// `find` then leaves out. Throws `io_error` if that happens to a group's newest.
+  [[nodiscard]] std::vector<unusable_snapshot> sync_all();
+
   /// Once, before what is there is told to anybody: makes the directory if it is missing, removes what was being
   /// written when the node ended, and makes the rest durable, for what an ended process has renamed looks like any
   /// other. Returns the names it removed.

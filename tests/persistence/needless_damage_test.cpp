@@ -3,6 +3,7 @@
 #include "tests/persistence/bad_sectors.hpp"
 #include "tests/persistence/snapshots.hpp"
 
+#include <cerrno>
 #include <doctest/doctest.h>
 
 namespace troupe::test {
@@ -61,6 +62,17 @@ private:
 
 void flip_bit_at(simulated_disk& disk, const std::string& file, std::uint64_t at) {
   disk.corrupt(file, at, std::string(1, static_cast<char>(disk.contents(file).at(at) ^ 4)));
+}
+
+using operation = simulated_disk::operation;
+
+/// Fails that operation on a file with EIO, until the file loses its name.
+void fail_on(simulated_disk& disk, operation failing, const std::string& file) {
+  REQUIRE(disk.exists(file));
+  disk.on_call([failing, file, is_gone = false](const simulated_disk::call& each) mutable {
+    is_gone = is_gone || (each.path == file && (each.what == operation::remove || each.what == operation::rename));
+    return each.path == file && each.what == failing && !is_gone ? std::optional{EIO} : std::nullopt;
+  });
 }
 
 } // namespace
@@ -225,6 +237,64 @@ TEST_CASE("needless damage: one unreadable copy of the votes or the hint is repl
     CHECK(healed.size() >= 8192);
     worse->make_unreadable(file, twin);
     CHECK_THROWS_AS(log_storage(*worse, "d/log", small_segments()), storage_error);
+  }
+}
+
+TEST_CASE("needless damage: a file that cannot be opened or synced stops no start") {
+  const auto sound = log_with_snapshots{}.copy();
+  auto options = small_segments(log_with_snapshots::bytes_of_segment);
+  options.prewrite = true;
+  {
+    log_storage log{*sound, "d/log", options};
+    run_chores(log);
+  }
+  for (const auto& file : {path(1), path(2), snapshot_path(0, 10), spare_path("d/log"), reserve_path("d/log")})
+    for (const auto failing : {operation::open, operation::sync}) {
+      INFO(file, ", operation ", static_cast<int>(failing));
+      const auto disk = sound->clone();
+      fail_on(*disk, failing, file);
+      CHECK_NOTHROW(log_with_snapshots::require_all_entries(*disk, true));
+      CHECK_FALSE((file.ends_with(".log") && disk->exists(file)));
+    }
+}
+
+TEST_CASE("needless damage: the identity's spare block is replaced if it cannot be opened or synced") {
+  for (const auto failing : {operation::open, operation::sync}) {
+    simulated_disk disk{1};
+    const auto start = [&] { data_directory{disk, "d", "troupe", peer_id{1}, {peer_id{1}}, uuid_of_name("a disk")}; };
+    start();
+    fail_on(disk, failing, "d/identity.room");
+    CHECK_NOTHROW(start());
+    CHECK_NOTHROW(sync_file(disk, "d/identity.room"));
+  }
+}
+
+TEST_CASE("a needed file that cannot be synced stops the start, and cuts nothing") {
+  auto options = small_segments(log_with_snapshots::bytes_of_segment);
+  options.may_lose = true;
+  for (const auto& file : {path(3), path(4), snapshot_path(0, 60)}) {
+    CAPTURE(file);
+    const auto disk = log_with_snapshots{}.copy();
+    fail_on(*disk, operation::sync, file);
+    CHECK_THROWS_AS(log_storage(*disk, "d/log", options), io_error);
+    disk->on_call({});
+    log_with_snapshots::require_all_entries(*disk, false);
+  }
+}
+
+TEST_CASE("a needed segment that cannot be opened is damage, like one with a wrong checksum") {
+  for (std::uint32_t number = 1; number <= 4; ++number) {
+    CAPTURE(number);
+    const auto disk = log_with_snapshots{}.copy();
+    disk->remove(snapshot_path(0, 60));
+    fail_on(*disk, operation::open, path(number));
+    auto options = small_segments(log_with_snapshots::bytes_of_segment);
+    CHECK_THROWS_AS(log_storage(*disk, "d/log", options), storage_error);
+    options.may_lose = true;
+    CHECK(log_storage(*disk, "d/log", options).report().lost);
+    log_storage log{*disk, "d/log", options};
+    CHECK_FALSE(log.report().lost);
+    CHECK(contents(log, 0).vote.lost != 0);
   }
 }
 
