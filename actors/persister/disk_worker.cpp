@@ -2,7 +2,9 @@
 
 #include "actors/persister/background_pace.hpp"
 #include "messages/snapshot_content.hpp"
+#include "persistence/errors.hpp"
 
+#include <chrono>
 #include <deque>
 #include <exception>
 #include <functional>
@@ -30,6 +32,8 @@ struct writing {
 
 /// The most that one step appends to a snapshot. A group commit may have to wait for a step.
 constexpr std::size_t step_bytes = std::size_t{64} << 10;
+
+constexpr auto pause_without_space = std::chrono::milliseconds{500};
 
 /// A snapshot that is being read back.
 struct checking {
@@ -60,7 +64,7 @@ public:
   behavior_type make_behavior() override {
     return {
         [this](const carry_out_read& m) { guarded([&] {
-                                            send(m.to, log_read{m.group, m.ticket, m.plan()});
+                                            retry_if_full(m, [&] { send(m.to, log_read{m.group, m.ticket, m.plan()}); });
                                           }); },
         [this](const carry_out_chore& m) {
           guarded([&] {
@@ -108,7 +112,7 @@ private:
   void begin(const carry_out_job& m, const check_snapshot& what) {
     snapshot_checked report{what.group, what.index, {}};
     try {
-      jobs_.push_back(checking{m.job.from, report, snapshot_state{m.read()}});
+      retry_if_full(m, [&] { jobs_.push_back(checking{m.job.from, report, snapshot_state{m.read()}}); });
     } catch (const std::bad_alloc&) {
       throw; // That is no damage.
     } catch (const std::exception& failure) {
@@ -277,7 +281,10 @@ private:
   void build(const carry_out_build& m) {
     state_built report;
     try {
-      snapshot_state state{m.read()};
+      std::unique_ptr<snapshot_reader> source;
+      if (retry_if_full(m, [&] { source = m.read(); }))
+        return;
+      snapshot_state state{std::move(source)};
       report.level = state.head().level;
       report.sessions = state.head().sessions;
       report.agenda = state.head().agenda;
@@ -290,6 +297,15 @@ private:
       report.trouble = failure.what();
     }
     send(m.job.from, std::move(report));
+  }
+
+  /// Some file systems need space even to open a file for reading. Returns whether `request` will come again.
+  template <class Request, class F>
+  bool retry_if_full(const Request& request, F&& work) {
+    const bool is_full = !if_room(work);
+    if (is_full)
+      delayed_send(this, pause_without_space, request);
+    return is_full;
   }
 
   template <class F>

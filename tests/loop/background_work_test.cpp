@@ -1,6 +1,7 @@
 // The persister and the disk worker carry out the pauses of background work. The clock is virtual.
 #include "actors/persister/disk_worker.hpp"
 #include "messages/snapshot_content.hpp"
+#include "persistence/errors.hpp"
 
 #include <caf/scheduler/test_coordinator.hpp>
 #include <doctest/doctest.h>
@@ -222,6 +223,45 @@ TEST_CASE("A snapshot pauses only while the log is in use, and is whole either w
     snapshot_content wanted{"head", view_of(state)};
     CHECK((disk.store->snapshot == read_all(wanted)));
   }
+}
+
+TEST_CASE("The disk worker opens a file again after a pause, while even that needs space") {
+  slow_disk disk;
+  int tries = 0;
+  const auto open = [&] {
+    if (++tries < 3)
+      throw io_error{"open", "a file", ENOSPC};
+  };
+  const snapshot_read_plan open_snapshot = [&]() -> std::unique_ptr<snapshot_reader> {
+    open();
+    throw std::runtime_error{"it is gone"};
+  };
+  int replies = 0;
+  const auto reader = disk.system.spawn([&]() -> caf::behavior {
+    return {[&](const log_read&) { ++replies; }, [&](const snapshot_checked&) { ++replies; },
+            [&](const state_built&) { ++replies; }};
+  });
+  SUBCASE("entries") {
+    caf::anon_send(disk.worker, carry_out_read{caf::actor_cast<log_reader_actor>(reader), {}, 1, [&] {
+                                                 open();
+                                                 return std::vector<entry_batch>{};
+                                               }});
+  }
+  SUBCASE("a snapshot to check") {
+    caf::anon_send(
+        disk.worker,
+        carry_out_job{{caf::actor_cast<snapshot_listener>(reader), {}, check_snapshot{}}, {}, open_snapshot, {}});
+  }
+  SUBCASE("a snapshot to load") {
+    caf::anon_send(disk.worker,
+                   carry_out_build{{caf::actor_cast<decltype(build_job::from)>(reader), {}}, open_snapshot});
+  }
+  disk.let_pass(900ms, false);
+  CHECK(replies == 0);
+  disk.let_pass(900ms, false);
+  CHECK(tries == 3);
+  CHECK(replies == 1);
+  caf::anon_send_exit(reader, caf::exit_reason::user_shutdown);
 }
 
 } // namespace troupe::background_work_test
