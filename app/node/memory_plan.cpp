@@ -163,12 +163,14 @@ memory_limits plan_limits(const memory_account& own, std::span<const memory_repo
   return planned;
 }
 
-std::int64_t plan_eviction_threshold(const memory_account& own, std::span<const memory_report> voters) {
-  auto threshold = memory_limits::unbounded;
+eviction_thresholds plan_eviction_thresholds(const memory_account& own, std::span<const memory_report> voters) {
+  eviction_thresholds least{memory_limits::unbounded, memory_limits::unbounded};
   for (const auto& each : voters)
-    if (has_limit(each))
-      threshold = std::min(threshold, reported_growth(each, own) + kept_bytes(each) - each.used - each.wanted);
-  return threshold;
+    if (has_limit(each)) {
+      const auto end = reported_growth(each, own) + kept_bytes(each) - each.used - each.wanted;
+      least = {std::min(least.begin, end + each.limit / reserve_part), std::min(least.end, end)};
+    }
+  return least;
 }
 
 std::int64_t plan_session_growth(const memory_account& own, const memory_limits& planned, std::int64_t session_bytes,

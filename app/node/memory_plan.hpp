@@ -42,9 +42,15 @@ struct eviction_facts {
 [[nodiscard]] memory_limits plan_limits(const memory_account& own, std::span<const memory_report> voters,
                                         const eviction_facts& eviction = {});
 
-/// Returns the group's growth at which it alone takes the fullest of `voters` to 90 % of its limit.
-/// Below that, a group that has used its budget needs a renewal, and no eviction.
-[[nodiscard]] std::int64_t plan_eviction_threshold(const memory_account& own, std::span<const memory_report> voters);
+/// The growths at which a group alone takes the fullest of its voters to 95 % and to 90 % of its limit.
+/// Below `begin`, a group that has used its budget needs a renewal, and no eviction.
+struct eviction_thresholds {
+  std::int64_t begin = -memory_limits::unbounded;
+  std::int64_t end = -memory_limits::unbounded;
+};
+
+[[nodiscard]] eviction_thresholds plan_eviction_thresholds(const memory_account& own,
+                                                           std::span<const memory_report> voters);
 
 /// Returns `memory_limits::most_session_growth` for `planned`. It stays as it is unless it changes much.
 /// The leader's node has `session_bytes` in all its `groups` together, measured with `own`.

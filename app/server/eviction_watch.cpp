@@ -1,7 +1,6 @@
 #include "app/server/eviction_watch.hpp"
 
 #include "app/health/group_health.hpp"
-#include "app/node/memory_plan.hpp"
 #include "app/protocol/integer.hpp"
 #include "app/store/memory_entry.hpp"
 #include "messages/features.hpp"
@@ -66,13 +65,13 @@ void eviction_watch::note_account(const memory_account& account) {
   limit_writers();
 }
 
-void eviction_watch::set_threshold(std::uint64_t group, std::int64_t threshold) {
+void eviction_watch::set_thresholds(std::uint64_t group, const eviction_thresholds& thresholds) {
   const auto found = groups_.find(group);
   if (found == groups_.end())
     return;
   auto& record = found->second;
   const bool needed_eviction = record.needs_eviction();
-  record.threshold = threshold;
+  record.thresholds = thresholds;
   if (!needed_eviction && record.needs_eviction())
     begin_round(record);
 }
@@ -206,7 +205,7 @@ void eviction_watch::choose(group_record& group) {
   group.is_exhausted = candidates.empty() && !group.has_failed;
   if (!group.is_budget_confirmed || !group.needs_eviction())
     return;
-  const auto wanted = std::min(wanted_budget(group), group.account.limits.most_growth - group.threshold);
+  const auto wanted = std::min(wanted_budget(group), group.account.limits.most_growth - group.thresholds.end);
   std::ranges::stable_sort(candidates, std::greater{}, [](const stored_candidate& each) { return each.key.score; });
   // A small shard names even its best keys. So only the worse half may go, and a further round takes the rest.
   // The last key is the group's best. If it is large, the other groups first get some renewals to evict instead.

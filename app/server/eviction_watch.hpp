@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/connection/submissions.hpp"
+#include "app/node/memory_plan.hpp"
 #include "app/node/node_state.hpp"
 #include "app/server/store_upkeep.hpp"
 #include "app/store/eviction.hpp"
@@ -29,8 +30,7 @@ public:
   void note_statistics();
   /// A replica of this node has reported its account.
   void note_account(const memory_account& account);
-  /// The group evicts only its growth above `threshold`: see `plan_eviction_threshold`.
-  void set_threshold(std::uint64_t group, std::int64_t threshold);
+  void set_thresholds(std::uint64_t group, const eviction_thresholds& thresholds);
   /// Takes the outcomes of `own_eviction`.
   void receive(const operation_outcome& ended);
   /// Decides whether writers wait: for eviction, or for the data groups' first limits. Call it when the level is new.
@@ -46,7 +46,7 @@ private:
   };
   struct group_record {
     memory_account account;
-    std::int64_t threshold = -memory_limits::unbounded;
+    eviction_thresholds thresholds;
     std::uint64_t round = 0; ///< The number of the last one.
     std::size_t awaited = 0; ///< Its operations that have not ended.
     bool is_sampling = false;
@@ -62,7 +62,8 @@ private:
     std::int64_t overdrawn_ceiling = 0;     ///< Its `most_growth` then.
 
     [[nodiscard]] bool needs_eviction() const {
-      return account.limits.reserve > 0 && account.budget() < account.limits.reserve && account.growth > threshold;
+      return account.limits.reserve > 0 && account.budget() < account.limits.reserve
+          && account.growth > thresholds.begin;
     }
   };
 

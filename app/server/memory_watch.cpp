@@ -109,7 +109,8 @@ bool memory_watch::note_shrinking(const memory_account& account) {
   if (own == node_.memory.end())
     return false;
   // A cache's group needs a renewal once it is down to its reserve, unless eviction restores that.
-  const auto growth_after_eviction = std::min(account.growth, plan_eviction_threshold(account, {&own->second, 1}));
+  const auto thresholds = plan_eviction_thresholds(account, {&own->second, 1});
+  const auto growth_after_eviction = account.growth > thresholds.begin ? thresholds.end : account.growth;
   if (account.limits.reserve > 0 && account.limits.most_growth - growth_after_eviction >= account.limits.reserve)
     return false;
   const auto has_grown = [&](const replica_size& measured) {
@@ -483,8 +484,8 @@ void memory_watch::renew(const known_group& group) {
   const bool lacks_reports = reports.size() < group.voters.size() && node_.now < *began_at_ + reports_timeout;
   const bool may_forget_voter = lacks_reports && account.is_set && planned.limit != account.limits.limit
       && planned.most_growth > account.limits.most_growth;
-  eviction_.set_threshold(group.id,
-                          may_forget_voter ? -memory_limits::unbounded : plan_eviction_threshold(account, reports));
+  eviction_.set_thresholds(group.id,
+                           may_forget_voter ? eviction_thresholds{} : plan_eviction_thresholds(account, reports));
   if (may_forget_voter || !needs_renewal(account, planned)
       || (TROUPE_MUTANT(budget_not_renewed) && account.is_set && account.budget() <= 0))
     return;

@@ -124,10 +124,17 @@ TEST_CASE("A group that has used its share of the free memory gets a renewal at 
   CHECK(one.store.size() == 22);
 }
 
+TEST_CASE("A group far past its share evicts nothing while its voters are below 95 percent") {
+  leader_with_small_share one{800'000};
+  REQUIRE(one.await("SETRANGE large 139999 x") == ":140000\r\n");
+  CHECK(one.ask("SET next v") == "+OK\r\n");
+  CHECK(one.store.size() == 22);
+}
+
 TEST_CASE("A group far past its share evicts only what a voter holds above 90 percent") {
   leader_with_small_share one{800'000};
   const auto before = one.live();
-  REQUIRE(one.await("SETRANGE large 124999 x") == ":125000\r\n");
+  REQUIRE(one.await("SETRANGE large 154999 x") == ":155000\r\n");
   CHECK(one.live() <= before + 100'000);
   CHECK(one.live() > before + 85'000);
 }
@@ -135,7 +142,7 @@ TEST_CASE("A group far past its share evicts only what a voter holds above 90 pe
 TEST_CASE("A group asks for a renewal at once if eviction down to 90 percent leaves it no budget") {
   leader_with_small_share one{400'000};
   const auto questions = one.questions;
-  REQUIRE(one.ask("SETRANGE large 719999 x") == ":720000\r\n"); // Its own node passes 90 %, too.
+  REQUIRE(one.ask("SETRANGE large 759999 x") == ":760000\r\n"); // Its own node passes 95 %, too.
   CHECK(one.questions == questions + 1);
 }
 
