@@ -521,7 +521,7 @@ class SourceFailover(Case):
             restarted.kill()
             restarted.start()
             wait_for(lambda: restarted("DBSIZE"), "the restart")
-            start_import(self, old, [node], "--finish").wait_for_line(f"promoted; go on with --from {new.address}")
+            start_import(self, old, [node], "--finish").wait_for_line(f"promoted, go on with --from {new.address}")
 
     def test_a_promoted_replica_of_a_replica_counts(self):
         (master, replica), [node] = self.pair(), self.cluster(1, level=3)
@@ -576,6 +576,64 @@ class SourceFailover(Case):
         wait_for(lambda: new("INCR", "b"), "the new master")
         start_import(self, new, [node], "--finish").require_end(0, "resumed at offset")
         self.assertEqual(node("GET", "b"), b"2")
+
+
+class TwoMasters(Case):
+    pair = SourceFailover.pair
+
+    def test_flush_keeps_the_copy_if_a_replaced_master_has_restarted_empty(self):
+        (old, new), [node] = self.pair(), self.cluster(1, level=3)
+        follow(self, old, [node]).kill()
+        new("REPLICAOF", "NO", "ONE")
+        new("INCR", "n")
+        old.kill()
+        old.arguments += ["--dbfilename", "none.rdb"]
+        old.start()
+        wait_for(lambda: old("DBSIZE") == 0, "the restart")
+        flags = "--flush", "--finish"
+        start_import(self, old, [node], *flags).require_end(1, f"--from {new.address}", "Nothing was written")
+        self.assertEqual(node("GET", "n"), b"1")
+        old("REPLICAOF", "127.0.0.1", new.port)
+        start_import(self, old, [node], *flags).require_end(1, "a replica now")
+        start_import(self, new, [node], *flags).require_end(0)
+        self.assertEqual(node("GET", "n"), b"2")
+
+    def test_flush_may_name_a_replica_or_another_source(self):
+        (master, replica), [node] = self.pair(), self.cluster(1, level=3)
+        for source in replica, self.source():
+            follow(self, master, [node], "--flush").kill()
+            start_import(self, source, [node], "--flush", "--finish").require_end(0)
+            self.require_equal(source, node)
+
+    def test_a_promoted_replica_counts_while_it_is_silent(self):
+        (old, new), [node] = self.pair(), self.cluster(1, level=3)
+        follow(self, old, [node]).kill()
+        new("REPLICAOF", "NO", "ONE")
+        wait_for(lambda: old.info("connected_slaves") == "0", "the end of the link")
+        new.child.send_signal(signal.SIGSTOP)
+        importer = start_import(self, old, [node], "--finish")
+        importer.wait_for_line(f"let {new.address} reply to INFO")
+        new.kill()
+        importer.require_end(0)
+
+    def test_a_replica_that_refuses_info_counts_once_it_has_left(self):
+        (old, new), [node] = self.pair(), self.cluster(1, level=3)
+        new("ACL", "SETUSER", "default", "-info")
+        importer = follow(self, old, [node])
+        importer.wait_for_line("switching is safe")
+        new("REPLICAOF", "NO", "ONE")
+        importer.wait_for_line(f"let {new.address} reply to INFO")
+
+    def test_no_run_finishes_at_a_detached_replica_whose_master_has_taken_writes(self):
+        (old, new), [node] = self.pair(), self.cluster(1, level=3)
+        follow(self, old, [node]).kill()
+        wait_for(lambda: new.info("master_repl_offset") == old.info("master_repl_offset"), "the replica")
+        new("REPLICAOF", "NO", "ONE")
+        old("INCR", "n")
+        importer = start_import(self, new, [node], "--finish")
+        importer.wait_for_line(f"make {old.address} a replica")
+        old("REPLICAOF", "127.0.0.1", new.port)
+        importer.require_end(0)
 
 
 class ClusterPartition(Case):

@@ -199,15 +199,23 @@ private:
       print("the source is a Redis Cluster of " + std::to_string(masters.size()) + " masters; offsets are their sums");
     for (const auto& each : masters) {
       auto& added = sources_.emplace_back(sources_.size(), settings_, each, notify);
-      if (resumes && std::ranges::any_of(target_->positions_of(added.number), &source_position::is_of_master))
-        added.link.expect_master();
+      const auto stored =
+          target_->state().is_following ? target_->positions_of(added.number) : std::vector<source_position>{};
+      // --flush may name another source, or a replica. But it must not forget a failover of the same source.
+      for (const auto& position : stored)
+        if (position.is_of_master
+            && (resumes || (!position.servers.empty() && position.servers.back() == each.address)))
+          added.link.expect_master();
       const auto status = added.link.require_status();
-      for (const auto& stored : target_->positions_of(added.number))
-        if (resumes)
-          added.replicas.add(stored.replicas);
+      for (auto position : stored)
+        if (std::erase(position.servers, each.address) > 0 || resumes || position.history == status.history
+            || position.history == status.former_history)
+          added.replicas.add(position.servers);
       added.replicas.note_master(status);
       if (masters.size() == 1 && added.link.needs_master())
-        added.replicas.explore(settings_.source_access);
+        if (const auto doubt = added.replicas.find_doubt({status.history}, settings_.source_access, notify);
+            !doubt.empty() && settings_.flushes)
+          throw given_up{exit_code::failed, "--flush could delete the better copy: the source " + doubt};
       if (const auto& master = status.replica_of)
         print("the source is a replica: before the switch, pause its master " + in_plain(to_string(*master), 300)
               + ", and let the replica catch up");
@@ -217,8 +225,10 @@ private:
   /// Only the position of a single master has space for its replicas. A Redis Cluster remembers them itself.
   [[nodiscard]] source_position position_at(const followed_source& from, std::int64_t offset, unsigned database) const {
     source_position position{from.link.history(), offset, database, from.link.needs_master()};
-    if (sources_.size() == 1 && target_->limits().has_newer_commands)
-      position.replicas = from.replicas.all();
+    if (sources_.size() == 1 && target_->limits().has_newer_commands) {
+      position.servers = from.replicas.all();
+      position.servers.push_back(from.link.master().address);
+    }
     return position;
   }
 
@@ -444,8 +454,8 @@ private:
         && (status.replicas.empty() || std::ranges::count(from.replicas.all(), named) > 0);
   }
 
-  /// Returns a master that has replaced one of the source's, if a replica shows one.
-  std::optional<endpoint> ask_replicas() {
+  /// Returns the first doubt that a replica raises, or "".
+  std::string ask_replicas() {
     std::set<std::string> followed;
     for (const auto& each : sources_)
       followed.insert(each.link.history());
@@ -453,19 +463,19 @@ private:
     for (auto& each : sources_) {
       const auto began = now();
       if (each.link.needs_master())
-        if (auto found = each.replicas.find_successor(followed, settings_.source_access, notify))
-          return found;
+        if (auto doubt = each.replicas.find_doubt(followed, settings_.source_access, notify); !doubt.empty())
+          return doubt;
       if (now() - began >= 1s)
         receive_streams();
     }
-    return std::nullopt;
+    return "";
   }
 
   /// Asks every master for its role, its slots and its offset. Throws if one is no longer the master of those slots.
   source_report ask_masters(bool is_quiet) {
     std::int64_t sum = 0;
     std::set<std::string> topologies;
-    const auto successor = is_quiet ? ask_replicas() : std::nullopt;
+    const auto doubt = is_quiet ? ask_replicas() : "";
     for (auto& each : sources_) {
       const auto its = each.link.status(); // Last, so that its offset is fresh.
       if (its && its->has_lost_master)
@@ -474,7 +484,7 @@ private:
         return {{}, "does not reply"};
       if (its->is_failing_over)
         return {{}, "is in a failover"};
-      if (!each.replicas.note_master(*its) && is_quiet && !successor)
+      if (!each.replicas.note_master(*its) && is_quiet && doubt.empty())
         return {{}, "has just changed its replicas or its replication id"};
       if (const auto& named = each.sentinel_master; named && is_replaced_by(*named, each, *its))
         return {{}, "is not the master that Sentinel names; go on with --from " + in_plain(to_string(*named), 300)};
@@ -483,10 +493,8 @@ private:
     }
     if (topologies.size() > 1) // A master that is cut off does not know that it was replaced.
       return {{}, "has masters that disagree on who owns the slots, as in a failover; see redis-cli --cluster check"};
-    if (successor)
-      return {{},
-              "has a replica that was promoted; go on with --from " + in_plain(to_string(*successor), 300)
-                  + ", or stop that server if your service does not use it"};
+    if (!doubt.empty())
+      return {{}, doubt};
     return {sum};
   }
 

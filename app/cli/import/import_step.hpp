@@ -26,25 +26,25 @@ struct must_begin_again {
 
 /// A place in a source's stream of writes.
 struct source_position {
-  std::string history;       ///< The source's replication id.
-  std::int64_t offset = 0;   ///< Of the last byte before this place.
-  unsigned database = 0;     ///< The source does not repeat SELECT when a replica resumes.
-  bool is_of_master = false; ///< The import has followed a master, so no replica can tell that it is complete.
-  std::vector<endpoint> replicas = {}; ///< Those that the master has had.
+  std::string history;                ///< The source's replication id.
+  std::int64_t offset = 0;            ///< Of the last byte before this place.
+  unsigned database = 0;              ///< The source does not repeat SELECT when a replica resumes.
+  bool is_of_master = false;          ///< The import has followed a master, so no replica can tell that it is complete.
+  std::vector<endpoint> servers = {}; ///< Its replicas and earlier masters, and last the source itself.
 
   friend bool operator==(const source_position&, const source_position&) = default;
 };
 
 /// A store's positions, by `source_master::name`. It keeps them as text, with a line for each.
 /// A plus before the offset stands for `is_of_master`. Earlier releases read that as the same number.
-/// Each of its `replicas` comes before it, as `replica 0 0 HOST:PORT`. Release 0.4 reads that as an unknown master.
+/// Each of its `servers` comes before it, as `replica 0 0 HOST:PORT`. Release 0.4 reads that as an unknown master.
 using position_list = std::map<std::string, source_position>;
 
 [[nodiscard]] inline std::string text_of(const position_list& positions) {
   std::ostringstream out;
   for (const auto& [name, each] : positions) {
-    for (const auto& replica : each.replicas)
-      out << "replica 0 0 " << to_string(replica) << '\n';
+    for (const auto& server : each.servers)
+      out << "replica 0 0 " << to_string(server) << '\n';
     out << each.history << (each.is_of_master ? " +" : " ") << each.offset << ' ' << each.database
         << (name.empty() ? "" : ' ' + name + '\n');
   }
@@ -65,7 +65,7 @@ using position_list = std::map<std::string, source_position>;
     if (found.history != "replica")
       all[name] = std::exchange(found, {});
     else if (const auto replica = parse_endpoint(name))
-      found.replicas.push_back(*replica);
+      found.servers.push_back(*replica);
   }
   return all;
 }

@@ -4,6 +4,7 @@
 #include "app/cli/tool_client.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::importing {
 
@@ -18,6 +19,10 @@ void source_replicas::add(const std::vector<endpoint>& replicas) {
 
 bool source_replicas::note_master(const source_status& status) {
   const bool is_unchanged = status.history == master_.history && status.replicas == master_.replicas;
+  if (!is_unchanged)
+    for (auto& [name, last] : results_)
+      if (last.next_try)
+        last.next_try = instant::min();
   master_ = status;
   add(status.replicas);
   return is_unchanged;
@@ -27,40 +32,61 @@ bool source_replicas::note_master(const source_status& status) {
 // After a partition, the old master still lists it for a minute.
 // A restart of either side changes the ids again. So a former replica with any other id counts, too.
 // One that is still listed does not: behind NAT, its address may lead to an unrelated server.
-bool source_replicas::has_left(const source_status& replica, bool is_listed) const {
-  return replica.history != master_.former_history
-      && (replica.former_history == master_.history || (!replica.has_lost_master && !is_listed));
+std::string source_replicas::doubt_from(const endpoint& address, const source_status& its, bool is_listed) const {
+  const auto other = in_plain(to_string(its.replica_of.value_or(address)), 300);
+  if (its.history == master_.former_history)
+    return its.replica_of || its.offset < master_.former_end
+        ? ""
+        : "has a former master that may still take writes; make " + other + " a replica, or stop it";
+  if (its.former_history == master_.history)
+    return "has a replica that was promoted; go on with --from " + other
+        + ", or stop that server if your service does not use it";
+  if (its.has_lost_master || is_listed)
+    return "";
+  return "has a former replica or master with other data; if that was promoted, go on with --from " + other
+      + ", and otherwise stop " + in_plain(to_string(address), 300);
 }
 
-std::optional<endpoint> source_replicas::find_successor(const std::set<std::string>& followed,
-                                                        const server_access& access,
-                                                        const replication_link::listener& notify) {
+std::string source_replicas::find_doubt(const std::set<std::string>& followed, const server_access& access,
+                                        const replication_link::listener& notify) {
   constexpr std::chrono::seconds timeout{1};
   auto listed = master_.replicas;
   for (const auto& each : std::vector{known_}) {
-    const auto name = to_string(each);
-    if (unasked_.contains(name) && now() < unasked_.at(name))
+    const auto name = in_plain(to_string(each), 300);
+    auto& last = results_[name];
+    if (last.doubt.empty() && last.next_try && now() < *last.next_try)
       continue;
+    const bool is_listed = std::ranges::count(listed, each) > 0;
     const auto deadline = now() + timeout;
-    const auto asked = connection_to({each}, access, timeout).try_once({{"INFO", "replication"}}, {deadline, deadline});
-    const auto& reply = asked.replies.front().text;
-    const auto its = status_in_info(reply);
-    if (its && its->history == master_.history) {
-      listed.insert(listed.end(), its->replicas.begin(), its->replicas.end());
-      add(its->replicas);
-      if (!its->replica_of) // The import has gone on at this one.
-        std::erase(known_, each);
-    } else if (its && !followed.contains(its->history) && has_left(*its, std::ranges::count(listed, each) > 0)) {
-      return its->replica_of.value_or(each);
-    } else if (!its && notify) {
+    auto connection = connection_to({each}, access, timeout);
+    const auto reply = connection.try_once({{"INFO", "replication"}}, {deadline, deadline}).replies.front();
+    if (const auto its = status_in_info(reply.text)) {
+      last.doubt = followed.contains(its->history) ? "" : doubt_from(each, *its, is_listed);
+      if (its->history == master_.history) {
+        listed.insert(listed.end(), its->replicas.begin(), its->replicas.end());
+        add(its->replicas);
+        if (!its->replica_of) // The import has gone on at this one.
+          std::erase(known_, each);
+      }
+    } else {
+      // Silence disproves no doubt. A refused connection does: that server has stopped.
+      const bool is_silent = now() >= deadline;
+      const bool is_running = is_silent ? connection.has_connected() : !reply.is_lost();
+      if (is_running && !is_listed)
+        last.doubt = "has a former replica or master that cannot be asked (" + in_plain(reply.text, 200) + "); let "
+            + name + " reply to INFO with the source's login, or stop it";
+      else if (!is_silent)
+        last.doubt.clear();
       // Most rounds skip the silent ones. Otherwise the source's pings would outrun every comparison of offsets.
-      const auto pause = now() < deadline ? duration{} : 3 * timeout * std::ssize(known_) * std::ssize(followed);
-      if (unasked_.insert_or_assign(name, now() + pause).second)
-        notify("cannot ask the replica " + in_plain(name, 300) + " (" + in_plain(reply, 200)
+      const auto pause = is_silent ? 3 * timeout * std::ssize(known_) * std::ssize(followed) : duration{};
+      if (!std::exchange(last.next_try, now() + pause))
+        notify("cannot ask the replica " + name + " (" + in_plain(reply.text, 200)
                + "); before you move the clients, check that it was not promoted");
     }
+    if (!last.doubt.empty())
+      return last.doubt;
   }
-  return std::nullopt;
+  return "";
 }
 
 } // namespace troupe::importing

@@ -1,5 +1,6 @@
 /// \file
 /// Finds a failover that the source's master does not know of, by asking its present and former replicas.
+/// A master that an earlier run has followed counts as a former replica.
 ///
 /// For example, Sentinel promotes a replica, and demotes the old master only seconds later. Meanwhile that one looks
 /// like a master whose clients have stopped.
@@ -19,24 +20,26 @@ public:
   [[nodiscard]] const std::vector<endpoint>& all() const { return known_; }
 
   /// Takes what the master has just reported, and remembers its replicas.
-  /// Returns false if that outdates the last result of `find_successor`.
+  /// Returns false if that outdates the last result of `find_doubt`.
   bool note_master(const source_status& status);
 
-  /// Returns the master that has taken over, if a replica shows one. `followed` are the replication ids of all masters.
-  /// Waits up to a second for each. Calls `notify`, if it is set, once for each that it cannot ask.
-  [[nodiscard]] std::optional<endpoint> find_successor(const std::set<std::string>& followed,
-                                                       const server_access& access,
-                                                       const replication_link::listener& notify);
-
-  /// Learns the replicas of the replicas, while they still follow.
-  void explore(const server_access& access) { static_cast<void>(find_successor({master_.history}, access, {})); }
+  /// Returns why another server may have writes that the master lacks, as the rest of a sentence about the source.
+  /// Returns "" if none does. `followed` are the replication ids of all masters. Also learns the replicas' replicas.
+  /// Waits up to a second for each. Calls `notify` once for each that it cannot ask.
+  [[nodiscard]] std::string find_doubt(const std::set<std::string>& followed, const server_access& access,
+                                       const replication_link::listener& notify);
 
 private:
-  [[nodiscard]] bool has_left(const source_status& replica, bool is_listed) const;
+  struct last_result {
+    std::string doubt;
+    std::optional<instant> next_try; ///< Set once it could not be asked.
+  };
+
+  [[nodiscard]] std::string doubt_from(const endpoint& address, const source_status& its, bool is_listed) const;
 
   source_status master_;
   std::vector<endpoint> known_;
-  std::map<std::string, instant> unasked_; ///< With the time of the next try.
+  std::map<std::string, last_result> results_; ///< By address.
 };
 
 } // namespace troupe::importing
