@@ -62,7 +62,8 @@ exit_code code_of(const judgement& result) {
 void tell(const new_cluster& made, const std::vector<std::string>& not_given_up, const judgement& result) {
   std::string ids;
   for (const auto& [id, directory] : made.members) {
-    std::cout << "Node " << id.value() << " of the new cluster has all of it in " << in_plain(directory) << ".\n";
+    std::cout << "Node " << id.value() << " of the new cluster has "
+              << (result.is_complete() ? "all of it" : "what is left") << " in " << in_plain(directory) << ".\n";
     ids += (ids.empty() ? "" : ",") + std::to_string(id.value());
   }
   std::cout << "Start its nodes on these directories, with the members " << ids << " in --peers, and no others.\n";

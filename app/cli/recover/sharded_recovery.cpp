@@ -96,6 +96,11 @@ private:
     for (const auto& [id, size] : sizes) {
       progress_.show(std::chrono::steady_clock::now(), "reading group " + std::to_string(id.value()));
       const auto found = verify_log(files_, node.directory, id);
+      if (found.verdict > log_verdict::torn) {
+        progress_.clear();
+        for (const auto& each : found.problems)
+          std::cerr << in_plain(each.file, 400) << ": " << in_plain(each.reason, 1000) << '\n';
+      }
       auto& group = groups_[id];
       group.members = std::max(group.members, size);
       if (size > 0 && !is_outdated && found.verdict <= log_verdict::torn && found.losses.empty() && !found.is_restless)
