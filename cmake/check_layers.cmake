@@ -37,6 +37,7 @@ set(sharing
     app/kv/counted                  # The disk worker frees the values of a snapshot's view.
     app/kv/record                   # Likewise. It also reads them while the applier notes their use.
     app/node/heap_trimmer           # A statistic of the process.
+    app/store/promised_level        # A shard that is still loading receives no options.
     include/troupe/evaluation_watch # A running script receives no message.
     persistence/conformance/bench)  # A store under test may answer from any thread.
 set(sharing_words "std::(atomic|[a-z_]*mutex|condition_variable|[a-z]*_semaphore|latch|barrier|call_once)"

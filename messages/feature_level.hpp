@@ -51,8 +51,6 @@ struct level_state {
   feature_level in_force = 1;
   node_levels own = {};
   program_version version = 1; ///< In force.
-  /// `own.promised` is not in force here yet, but all members are known to have promised it.
-  bool is_agreed = false;
 
   [[nodiscard]] versioned_level both() const { return with_version(in_force, version); }
   friend bool operator==(const level_state&, const level_state&) = default;

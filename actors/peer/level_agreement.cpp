@@ -31,8 +31,10 @@ level_outcome prevented_by(peer_id id, const std::string& cause) {
 } // namespace
 
 level_agreement::level_agreement(peer_id self, const level_options& options)
-    : self_{self}, state_{options.detected, options.own}, wanted_{options.wanted},
-      founding_{options.is_founder ? options.own.supported : 1}, promising_{options.own.promised} {}
+    : self_{self}, state_{options.detected, options.own}, wanted_{options.wanted}, founding_{options.is_founder
+                                                                                                 ? options.own.supported
+                                                                                                 : 1},
+      promised_at_start_{options.own.promised}, promising_{options.own.promised} {}
 
 // Reports come over two links, so an older one may arrive last.
 void level_agreement::handle(const level_report& report, const context&) {
@@ -71,7 +73,10 @@ level_agreement::output level_agreement::decide(const level_state& before, const
     auto outcome = outcome_of(each, peer, now);
     if (outcome && !outcome->is_in_force && covers(promising_, each.level)) {
       outcome->why_not += "; the way back is closed, and the level rises by itself once that is mended";
-      outcome->may_lag = peer.leader == nobody || outcome->prevented_by == nobody;
+      // A restart forgets the promises of members that are down.
+      const bool may_have_promised =
+          covers(promised_at_start_, each.level) && !reports_.contains(outcome->prevented_by);
+      outcome->may_lag = peer.leader == nobody || outcome->prevented_by == nobody || may_have_promised;
     }
     if (outcome)
       out.replies.push_back({each.asker, *outcome});
@@ -84,7 +89,6 @@ level_agreement::output level_agreement::decide(const level_state& before, const
   if (is_pending && covers(promising_, agreed) && peer.leading_term != term_number{}
       && appended_ < std::pair{peer.leading_term, agreed})
     out.append = agreed;
-  state_.is_agreed = is_pending && agreed == state_.own.promised;
   if (state_ != before)
     out.changed = state_;
   return out;

@@ -96,7 +96,8 @@ private:
   peer_id self_;
   level_state state_;
   versioned_level wanted_;
-  versioned_level founding_;    ///< Wanted as a founder.
+  versioned_level founding_; ///< Wanted as a founder.
+  versioned_level promised_at_start_;
   versioned_level promising_;   ///< The highest promise that is durable or on its way to the disk.
   versioned_level to_copy_ = 1; ///< The highest supported level that is applied, or that another node has promised.
   std::pair<term_number, versioned_level> appended_;

@@ -70,7 +70,8 @@ void dry_run(node_call& c) {
     return c.reply.error("ERR User '" + std::string{c[2]} + "' not found");
   if (row == nullptr || (!row->subcommands.empty() && arguments.size() > 1))
     return c.reply.error("ERR Command '" + std::string{arguments[0]} + "' not found");
-  if (!row->takes(arguments.size()))
+  const bool needs_7_2 = arguments.size() == 3 && row->name.starts_with("command|getkeys");
+  if (!row->takes(arguments.size()) || (needs_7_2 && !c.reply.is_7_2()))
     return c.reply.error(commands::wrong_arity(row->name));
   const auto denied = permissions{c.node.table, *who}.check(*row, arguments);
   if (!denied || row->has(no_auth))

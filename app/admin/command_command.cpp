@@ -42,6 +42,8 @@ void write_flags(commands::reply_writer& reply, std::uint32_t bits, std::span<co
 void write_command_flags(commands::reply_writer& reply, const commands::command& row) {
   if (reply.is_7_2() && (row.has(blocking) || row.name == "wait")) // Scripts may call these.
     return write_flags(reply, row.flags & ~commands::command_flags{noscript}, commands::command_flag_names);
+  if (reply.is_7_2() && (row.name == "cluster|slots" || row.name == "cluster|shards"))
+    return write_flags(reply, row.flags | loading, commands::command_flag_names);
   if (!row.has(pubsub))
     return write_flags(reply, row.flags, commands::command_flag_names);
   auto names = commands::command_flag_names;

@@ -366,6 +366,7 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   stored_limit limit{*files, options.data_directory, settings.max_memory};
   for_clients.stored_limit = limit.load();
   for_clients.store_limit = [limit](std::uint64_t bytes) mutable { return limit.store(bytes); };
+  for_clients.promised = stores.promised();
   auto opened = resp::spawn_gateway(system, node.peer(), for_clients);
   if (auto words = std::get_if<std::string>(&opened))
     throw listen_error{*words};

@@ -47,10 +47,8 @@ operation_plan entry_encoder::plan_call(const commands::command& row, command_wo
 
 void entry_encoder::append_call(std::string& out, const commands::command& row, command_words arguments) {
   auto header = header_for(row, client_.database);
-  if (!row.is_write()) {
+  if (!row.is_write())
     header.asked_at = node_.store_time;
-    header.is_7_2 = has_feature(std::max(node_.level, node_.agreed), feature::redis_7_2);
-  }
   if (row.has(commands::evaluated))
     append_request(out);
   kv::append_opcode(out, row.is_write() ? kv::opcode::call : kv::opcode::ask);

@@ -1,5 +1,6 @@
 #include "app/connection/level_commands.hpp"
 
+#include "actors/members/change.hpp"
 #include "messages/features.hpp"
 
 #include <algorithm>
@@ -63,7 +64,9 @@ dispatch_result require_level(const connection_call& c, feature_level level) {
     return c.abort("ERR not done: this command needs feature level " + std::to_string(level)
                    + "; upgrade every member, and run troupe upgrade finish");
   if (const auto& refused = c.connection.prepared.level_refused; refused && refused->may_lag)
-    return c.abort("CLUSTERDOWN this node has not caught up with a leader; nothing was done, try again in a moment");
+    return c.abort(
+        "CLUSTERDOWN this node has not caught up with a leader; nothing was done, try again in a moment"
+        + (refused->prevented_by != nobody ? " (" + node_name(refused->prevented_by) + " may be down)" : ""));
   return await_level(c, level);
 }
 

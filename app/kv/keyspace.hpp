@@ -55,7 +55,9 @@ struct apply_context {
   /// The query met a key that is due by that clock, and not yet by the log. Only an entry can decide whether it is
   /// gone.
   mutable bool is_in_doubt = false;
-  unsigned level = 1;     ///< The entry's `command::level`.
+  unsigned level = 1; ///< The entry's `command::level`.
+  /// For queries: see `kv::promised_level`.
+  unsigned promised_level = 1;
   bool is_awaited = true; ///< The entry's `command::is_awaited`.
   encoding_limits limits; ///< Of this node, or of the node that the command comes from.
   /// The state depends on the reply, so every replica must build the same one.

@@ -134,7 +134,6 @@ struct node_state {
   feature_level level = 1;       ///< The feature level in force.
   feature_level promised = 1;    ///< The level in force is not above this, though `level` may lag after a restart.
   feature_level supported = highest_feature_level;
-  feature_level agreed = 0; ///< While `level` lags: what all members have promised, and so can decode. 0 if unknown.
   /// Returns the level that is in force, or soon will be. The node's own replies follow it, but no entry may.
   [[nodiscard]] feature_level coming_level() const { return std::max(level, promised); }
   bool has_peer = true;     ///< False once the peer has stopped.

@@ -364,7 +364,8 @@ void gateway::execute(action::raise_level order) {
 void gateway::note_news(const peer_news& news) {
   auto& node = server_.node();
   node.promised = news.levels.own.promised;
-  node.agreed = news.levels.is_agreed ? node.promised : 0;
+  if (options_.promised)
+    options_.promised->set(node.promised);
   node.supported = news.levels.own.supported;
   node.level = std::max(node.level, news.levels.in_force);
   note_members(news.members);

@@ -15,6 +15,7 @@
 #include "app/server/replica_relay.hpp"
 #include "app/server/server.hpp"
 #include "app/server/socket_messages.hpp"
+#include "app/store/promised_level.hpp"
 #include "messages/protocol.hpp"
 
 #include <caf/all.hpp>
@@ -54,6 +55,8 @@ struct gateway_options {
   std::optional<std::uint64_t> stored_limit;
   /// Makes another one durable, or returns false. May be empty.
   std::function<bool(std::uint64_t)> store_limit;
+  /// The gateway keeps it up to date for the stores. May be null.
+  std::shared_ptr<kv::promised_level> promised;
   std::string cluster; ///< Its name, for tickets.
   std::string sentinel_name = "mymaster";
   endpoint announced;   ///< Where Sentinel clients are sent. Without a host: the address that is bound.

@@ -27,14 +27,15 @@ node_stores::node_stores(caf::actor_system& system, placement gateway_at, script
     notify({commands::script_limit_hit{std::string{user}, std::string{script}, std::string{error}}});
   };
   const auto role = lua.is_sharded ? kv::store_listeners::root : kv::store_listeners::whole;
-  root_ = std::make_shared<kv::store>(kv::store_listeners{
-      notifier_of(relay_), true, scripts::make_lua_engine(all_commands(lua.is_sharded), lua), role, memory_before});
+  root_ = std::make_shared<kv::store>(kv::store_listeners{notifier_of(relay_), true,
+                                                          scripts::make_lua_engine(all_commands(lua.is_sharded), lua),
+                                                          role, memory_before, promised_});
   if (!lua.is_sharded)
     return;
   const auto engine = [own = std::make_shared<const scripts::engine_options>(lua)]() -> commands::script_engine& {
     return engine_of_thread(own);
   };
-  shards_ = kv::make_shard_factory({notifier_of(relay_), engine, memory_before});
+  shards_ = kv::make_shard_factory({notifier_of(relay_), engine, memory_before, promised_});
 }
 
 // Nobody else ends the relay, and a start that fails waits for all actors.

@@ -27,11 +27,14 @@ public:
   /// Returns null unless the node is sharded.
   [[nodiscard]] const std::shared_ptr<shard_factory>& shards() const { return shards_; }
   [[nodiscard]] const replica_relay& relay() const { return relay_; }
+  /// For `gateway_options::promised`.
+  [[nodiscard]] const std::shared_ptr<kv::promised_level>& promised() const { return promised_; }
   /// Sends the events of all stores to `gateway` from now on.
   void report_to(const gateway_actor& gateway) const;
 
 private:
   replica_relay relay_;
+  std::shared_ptr<kv::promised_level> promised_ = std::make_shared<kv::promised_level>();
   std::shared_ptr<kv::store> root_;
   std::shared_ptr<shard_factory> shards_;
 };

@@ -14,20 +14,13 @@ namespace troupe::commands {
 
 namespace {
 
-enum header_flags : std::uint8_t {
-  in_resp3 = 1,
-  has_seed = 2,
-  has_time = 4,
-  has_limits = 8,
-  has_no_touch = 16,
-  in_7_2 = 32
-};
+enum header_flags : std::uint8_t { in_resp3 = 1, has_seed = 2, has_time = 4, has_limits = 8, has_no_touch = 16 };
 
 std::string words_of(const call_header& header) {
   std::string words;
-  words += static_cast<char>((header.resp3 ? in_resp3 : 0) | (header.seed ? has_seed : 0)
-                             | (header.asked_at ? has_time : 0) | (header.limits ? has_limits : 0)
-                             | (header.is_no_touch ? has_no_touch : 0) | (header.is_7_2 ? in_7_2 : 0));
+  words +=
+      static_cast<char>((header.resp3 ? in_resp3 : 0) | (header.seed ? has_seed : 0) | (header.asked_at ? has_time : 0)
+                        | (header.limits ? has_limits : 0) | (header.is_no_touch ? has_no_touch : 0));
   words += static_cast<char>(header.database);
   if (header.seed)
     kv::append_ordered(words, *header.seed);
@@ -135,12 +128,11 @@ std::optional<call_header> header_of(std::string_view words) {
   call_header header;
   header.resp3 = flags & in_resp3;
   header.is_no_touch = flags & has_no_touch;
-  header.is_7_2 = flags & in_7_2;
   header.database = static_cast<std::uint8_t>(words[1]);
   words.remove_prefix(2);
   const std::size_t numbers = (flags & has_seed ? 1 : 0) + (flags & has_time ? 1 : 0) + (flags & has_limits ? 5 : 0);
-  if (flags > (in_resp3 | has_seed | has_time | has_limits | has_no_touch | in_7_2)
-      || header.database >= kv::databases::count || words.size() != 8 * numbers)
+  if (flags > (in_resp3 | has_seed | has_time | has_limits | has_no_touch) || header.database >= kv::databases::count
+      || words.size() != 8 * numbers)
     return std::nullopt;
   const auto next = [&] {
     const auto number = kv::ordered_at(words);
@@ -205,7 +197,7 @@ void execute(kv::databases& all, const call_header& header, command_words argume
   const auto own_limits = std::exchange(all.context().limits, header.limits.value_or(all.context().limits));
   const bool was_no_touch = std::exchange(all.context().is_no_touch, header.is_no_touch);
   const auto own_level = all.context().level;
-  if (header.is_7_2 && !is_entry)
+  if (!is_entry && has_feature(all.context().promised_level, feature::redis_7_2))
     all.context().level = std::max(own_level, feature::redis_7_2);
   execute(all, row, header, arguments, is_entry, out, most_bytes, may_wait);
   all.context().level = own_level;

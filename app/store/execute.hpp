@@ -26,8 +26,6 @@ struct call_header {
   /// For writes: the limits that decide OBJECT ENCODING. If unset, the executing replica uses its own limits.
   std::optional<kv::encoding_limits> limits;
   bool is_no_touch = false; ///< The command is no use of the keys that it only reads.
-  /// For queries: `feature::redis_7_2` is in force. A store knows no level until it applies an entry.
-  bool is_7_2 = false;
 };
 
 /// The maximum size of an encoded header.

@@ -13,6 +13,7 @@ struct shard_listeners {
   /// Returns an engine that only the calling thread uses. Several groups may evaluate at a time.
   std::function<commands::script_engine&()> scripts = {};
   memory_gauge memory_before = {}; ///< See `store_listeners`.
+  std::shared_ptr<const promised_level> promised = {};
 };
 
 [[nodiscard]] std::shared_ptr<shard_factory> make_shard_factory(shard_listeners listeners);

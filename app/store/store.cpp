@@ -416,6 +416,7 @@ void store::query(std::string_view content, answer_list& answers) {
   all_.context().sharing = listeners_.shares_values ? &answers : nullptr;
   all_.context().reads = reads_.get();
   all_.context().memory_before = &listeners_.memory_before;
+  all_.context().promised_level = listeners_.promised ? listeners_.promised->get() : 1;
   execute(content, false, answers.bytes);
   all_.context().sharing = nullptr;
   if (answers.bytes[before] == '-' || answers.bytes[before] == '?') // It has taken the place of a reply that was begun.

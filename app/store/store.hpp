@@ -8,6 +8,7 @@
 #include "app/store/eviction.hpp"
 #include "app/store/key_changes.hpp"
 #include "app/store/open_backups.hpp"
+#include "app/store/promised_level.hpp"
 #include "app/store/replica_events.hpp"
 #include "app/store/room_request.hpp"
 #include "app/store/sessions.hpp"
@@ -60,6 +61,8 @@ struct store_listeners {
   enum role_kind : std::uint8_t { whole, root, shard } role = whole;
   /// Without it, no view or script is ended for lack of memory.
   memory_gauge memory_before = {};
+  /// Without it, queries go by the level of the last entry.
+  std::shared_ptr<const promised_level> promised = {};
 };
 
 /// The databases that clients see. Takes the commands of command.hpp, answers with the bytes of replies that Redis 7.0

@@ -251,8 +251,10 @@ public:
   commands::replica_options options; ///< As the store has them.
   std::vector<commands::replica_events> news; ///< Of the store, and not heard yet.
   std::vector<commands::replica_events> key_news; ///< Likewise, for `reports_keys`.
+  std::shared_ptr<kv::promised_level> promised = std::make_shared<kv::promised_level>();
   kv::store store{kv::store_listeners{[this](const auto& each) { note_events(each); }, true, nullptr,
-                                      sharded_mode::is_on ? kv::store_listeners::root : kv::store_listeners::whole}};
+                                      sharded_mode::is_on ? kv::store_listeners::root : kv::store_listeners::whole,
+                                      {}, promised}};
   std::shared_ptr<shard_factory> factory = kv::make_shard_factory({[this](const auto& each) { note_events(each); }});
   std::map<std::uint64_t, connection> connections; ///< Those that have ended included.
   std::map<std::uint64_t, request_batcher::submission> batches; ///< For all stores, in one sequence.

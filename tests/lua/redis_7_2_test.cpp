@@ -18,7 +18,7 @@ struct at_both_levels : scripted_gateway {
   at_both_levels() {
     SUBCASE("level 3") {}
     SUBCASE("level 4") {
-      core.node().level = 4;
+      promised->set(core.node().level = 4);
     }
   }
 
@@ -134,6 +134,13 @@ TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: COMMAND GETKEYS takes a command wi
         == either("-ERR wrong number of arguments for 'command|getkeys' command",
                   "-ERR The command has no key arguments"));
   CHECK(ask("COMMAND INFO command|getkeys").starts_with("*1 *10 command|getkeys " + either(":-4", ":-3")));
+  CHECK(ask("ACL DRYRUN default COMMAND GETKEYS ping").starts_with(either("-ERR wrong number of arguments", "+OK")));
+}
+
+TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: CLUSTER SLOTS and SHARDS have the flag loading") {
+  for (const std::string name : {"cluster|slots", "cluster|shards"})
+    CHECK(
+        ask("COMMAND INFO " + name).starts_with("*1 *10 " + name + either(" :2 *1 +stale", " :2 *2 +loading +stale")));
 }
 
 TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: trimmed entries are no part of a group's lag") {
@@ -164,12 +171,10 @@ TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a node replies the same while its 
   CHECK(ask("ACL DRYRUN u get k") == denial);
 }
 
-TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a read follows a lagging level only once all members have promised it") {
+TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a read follows the promise of the node that executes it") {
   const auto score = either("0.10000000000000001", "0.1");
-  core.node().promised = std::exchange(core.node().level, 3);
-  ask("ZADD z 0.1 a");
-  CHECK(ask("ZSCORE z a") == "0.10000000000000001");
-  core.node().agreed = core.node().promised;
+  core.node().level = 3;
+  CHECK(ask("ZINCRBY z 0.1 a") == "0.10000000000000001");
   CHECK(ask("ZSCORE z a") == score);
 }
 

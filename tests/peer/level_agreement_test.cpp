@@ -69,13 +69,14 @@ TEST_CASE("A wanted level is promised once all members are connected and support
   CHECK(one.step(level_promised{2}).changed == level_state{1, {2, 2}});
 }
 
-TEST_CASE("A level is agreed from the last member's promise until it is in force") {
+TEST_CASE("After a restart the level may only lag, unless a member is known to lack the promise") {
   member one{{{4, 4}}};
   one.report(2, {4, 4});
-  CHECK_FALSE(one.core.state().is_agreed);
-  CHECK_FALSE(one.report(3, {4, 3}).changed);
-  CHECK(one.report(3, {4, 4}).changed.value().is_agreed);
-  CHECK_FALSE(one.step(level_event::applied{4}).changed.value().is_agreed);
+  one.request(4);
+  CHECK(one.outcome_at_deadline().may_lag);
+  one.report(3, {4, 3}, false);
+  one.request(4);
+  CHECK_FALSE(one.outcome_at_deadline().may_lag);
 }
 
 TEST_CASE("A founder wants level 3 only until it meets a member that supports less") {

@@ -105,6 +105,7 @@ void simulated_nodes::open(peer_id node, const peer_actor& peer, resp::gateway_o
       });
     };
   }
+  options.promised = one.stores->promised();
   one.gateway = runtime_.system().spawn<simulated_gateway>(peer, std::move(options), std::move(around));
   runtime_.adopt(caf::actor_cast<caf::strong_actor_ptr>(one.gateway), node);
   one.stores->report_to(one.gateway);
