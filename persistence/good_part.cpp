@@ -16,13 +16,18 @@ std::string log_reader::find_segment(std::uint32_t number) const {
 }
 
 /// Walks these segments, and returns how many damaged places can be skipped without a loss.
-std::size_t log_reader::count_needless_damage(std::uint32_t first, std::uint32_t last) try {
-  for (auto number = first; number <= last; ++number)
-    if (!read_segment(number, last))
+std::size_t log_reader::count_needless_damage(const std::vector<std::uint32_t>& numbers) try {
+  for (const auto number : numbers)
+    if (!read_segment(number, numbers.back()))
       return needless_damages_;
   return skipped_.is_covered(log_) ? damages_ : needless_damages_;
 } catch (const storage_error&) {
   return needless_damages_;
+}
+
+recovered_log log_reader::salvage(const storage_error& cause) {
+  is_salvaging_ = true;
+  return read_good_part(cause, false);
 }
 
 recovered_log log_reader::read_good_part(const storage_error& cause, bool may_be_draft) {
@@ -34,20 +39,28 @@ recovered_log log_reader::read_good_part(const storage_error& cause, bool may_be
   const auto is_leaving = [&](std::uint32_t number) { return number > hint.last_segment && number <= hint.leaving; };
   auto last = std::max(hint.first_segment, hint.last_segment);
   const auto names = files_.list(directory_);
+  std::vector<std::uint32_t> numbers;
   for (const auto& name : names)
-    if (const auto number = segment_number(name); number && !is_leaving(*number))
+    if (const auto number = segment_number(name); number && !is_leaving(*number) && *number >= hint.first_segment) {
       last = std::max(last, *number);
+      if (is_salvaging_)
+        numbers.push_back(*number);
+    }
   std::vector<std::string> segments;
-  for (auto number = hint.first_segment; number <= last; ++number)
+  for (auto number = hint.first_segment; number <= last && !is_salvaging_; ++number) {
     segments.push_back(find_segment(number));
+    numbers.push_back(number);
+  }
   durable_ = hint.durable;
-  most_skipped_ = log_reader{*this}.count_needless_damage(hint.first_segment, last);
-  auto number = hint.first_segment;
-  while (number <= last && read_segment(number, last))
-    ++number;
+  most_skipped_ = log_reader{*this}.count_needless_damage(numbers);
+  for (const auto number : numbers)
+    if (!read_segment(number, numbers.back()))
+      break;
+  if (!log_.end && is_salvaging_)
+    throw cause;
   if (!log_.end) { // Even the first header is lost, so the log begins anew.
     const auto size_bytes = readable_file{files_, segments.front()}.size_bytes();
-    enter(make_header(number, whole_blocks(std::max<std::uint64_t>(size_bytes, segment_header_bytes)), 1));
+    enter(make_header(numbers.front(), whole_blocks(std::max<std::uint64_t>(size_bytes, segment_header_bytes)), 1));
   }
   if (damages_ > 0 && !skipped_.cover(log_))
     throw *log_.report.skipped; // The device has read differently the second time.
@@ -62,8 +75,8 @@ recovered_log log_reader::read_good_part(const storage_error& cause, bool may_be
     if (other && *other > log_.end->segment.number) {
       // Not for its sake: nothing of another's, of a newer program's or with a wrong name is taken for damage.
       const auto path = path_of(*other);
-      if (!is_leaving(*other))
-        static_cast<void>(find_header(*other, path, read_readable(files_, path, segment_header_bytes)));
+      if (!is_leaving(*other) && !is_salvaging_)
+        static_cast<void>(find_header(*other, path, readable_file{files_, path}.front(segment_header_bytes)));
       log_.leaving.push_back(*other);
     } else if ((other && *other < hint.first_segment)
                || (is_leftover(name) && std::count(segments.begin(), segments.end(), directory_ + "/" + name) == 0)) {

@@ -68,7 +68,7 @@ std::unique_ptr<file_lock> only_reading::lock(const std::string&) {
 
 std::optional<disk_identity> owner_in(file_system& files, const std::string& path) {
   constexpr auto wanted = owner_at + disk_identity_bytes;
-  const auto bytes = files.exists(path) ? read_readable(files, path, wanted).bytes : "";
+  const auto bytes = files.exists(path) ? readable_file{files, path}.front(wanted).bytes : "";
   if (bytes.size() != wanted)
     return std::nullopt;
   return get_identity(bytes.data() + owner_at);

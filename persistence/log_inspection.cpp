@@ -110,7 +110,7 @@ private:
   void look_at_ends() {
     if (!is_log_read_ && files_.exists(log_))
       try {
-        log_read_ = read_log_or_good_part(files_, log_, owner_);
+        log_read_ = salvage_log(files_, log_, owner_);
       } catch (const std::runtime_error&) {
         // It is said already what is wrong; a snapshot may be left.
       }

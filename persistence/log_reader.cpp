@@ -75,15 +75,20 @@ std::vector<std::uint32_t> log_reader::find_segments() {
                     "missing, though there are segments beside it: without it a log that lost its end would look "
                     "whole");
   const auto last = numbers.empty() ? hint.last_segment : std::max(numbers.back(), hint.last_segment);
-  for (auto number = hint.first_segment; number <= last; ++number)
+  // The walk meets missing segments before these, and may be able to skip them.
+  for (auto number = std::max(hint.first_segment, hint.last_segment); number <= last; ++number)
     if (!std::binary_search(numbers.begin(), numbers.end(), number))
-      throw damage_at(path_of(number), {},
-                      "missing: the log goes from " + segment_name(hint.first_segment) + " to " + segment_name(last));
+      throw missing_segment(numbers.empty() ? hint.first_segment : number, last);
   if (last > hint.last_segment + 1)
     throw damage_at(hint_path(directory_), {},
                     "is older than the log: it knows no segment behind " + segment_name(hint.last_segment));
   durable_ = hint.durable;
   return numbers;
+}
+
+storage_error log_reader::missing_segment(std::uint32_t number, std::uint32_t last) const {
+  return damage_at(path_of(number), {},
+                   "missing: the log goes from " + segment_name(log_.hint->says.first_segment) + " to " + segment_name(last));
 }
 
 /// The walk goes on in that segment.
@@ -119,7 +124,7 @@ std::optional<segment_header> log_reader::find_header(std::uint32_t number, cons
   }
   if (header->number != number)
     throw damage_at(path, 0, "is segment " + std::to_string(header->number) + " by its header: renamed or copied");
-  if (header->size_bytes != part.size_bytes)
+  if (header->size_bytes != part.size_bytes && !is_salvaging_)
     throw damage_at(path, std::min(header->size_bytes, part.size_bytes),
                     "has " + std::to_string(part.size_bytes) + " bytes, but its header declares "
                         + std::to_string(header->size_bytes) + ": cut or extended, which no crash does");
@@ -143,7 +148,7 @@ segment_header log_reader::make_header(std::uint32_t number, std::uint64_t size_
 std::optional<segment_header> log_reader::find_next_header() const {
   const auto number = log_.end->segment.number + 1;
   const auto path = find_segment(number);
-  return find_header(number, path, read_readable(files_, path, front_bytes));
+  return find_header(number, path, readable_file{files_, path}.front(front_bytes));
 }
 
 /// Throws unless the segment begins where the one before it ended.
@@ -367,9 +372,9 @@ std::uint64_t log_reader::count_good() {
     for (const auto& name : files_.list(directory_)) // Sorted, and so are the numbers.
       if (const auto number = segment_number(name); number && *number >= first)
         numbers.push_back(*number);
-    if (log_.hint && (numbers.empty() || numbers.front() != first))
-      return 0;
   }
+  if (log_.hint && (numbers.empty() || numbers.front() != log_.hint->says.first_segment))
+    return 0;
   try {
     for (const auto number : numbers) {
       const auto path = path_of(number);
@@ -386,9 +391,19 @@ std::uint64_t log_reader::count_good() {
 
 /// Reads on after damage, up to `most_skipped_` times. Returns false if it has stopped at damage.
 bool log_reader::read_segment(std::uint32_t number, std::uint32_t last) {
+  const auto expected = std::exchange(next_segment_, number + 1).value_or(log_.hint->says.first_segment);
+  if (number != expected && !skip_segment(missing_segment(expected, last)))
+    return false;
   const auto path = find_segment(number);
   readable_file segment{files_, path};
-  const auto header = find_header(number, path, segment.front(front_bytes));
+  std::optional<segment_header> header;
+  try {
+    header = find_header(number, path, segment.front(front_bytes));
+  } catch (const storage_error& altered) {
+    if (altered.kind() == damage::none)
+      throw;
+    return skip_segment(altered) && number < last;
+  }
   try {
     enter_segment(number, path, segment);
   } catch (const storage_error& damaged) {
@@ -410,6 +425,22 @@ bool log_reader::read_segment(std::uint32_t number, std::uint32_t last) {
         break;
     }
   return true;
+}
+
+/// Skips a segment that is missing, cut or misnamed. An operator may be able to undo that, so no start cuts the log there.
+bool log_reader::skip_segment(const storage_error& altered) {
+  const bool may_skip = note_damage(altered);
+  if (!may_skip && !is_salvaging_)
+    throw altered;
+  if (may_skip)
+    forget_entries();
+  return may_skip;
+}
+
+void log_reader::forget_entries() {
+  log_.groups.clear();
+  is_partial_ = true;
+  skipped_.note_gap();
 }
 
 /// Returns false if no more damage may be skipped.
@@ -445,9 +476,7 @@ bool log_reader::skip_entries(readable_file& segment) {
 /// Forgets all entries so far, and finds the next good header. Returns false if the segment has none.
 bool log_reader::skip_to_record(readable_file& segment, std::uint64_t from) {
   auto& end = *log_.end;
-  log_.groups.clear();
-  is_partial_ = true;
-  skipped_.note_gap();
+  forget_entries();
   for (auto at = from; at < segment.size_bytes(); at += record_alignment) {
     segment.resume_at(at);
     const auto found = decode_header(segment.at(at, record_header_bytes), end.segment.salt);

@@ -40,12 +40,16 @@ public:
   recovered_log read();
   std::uint64_t count_good();
   recovered_log read_good_part(const storage_error& cause, bool may_be_draft);
+  recovered_log salvage(const storage_error& cause);
 
 private:
   [[nodiscard]] std::vector<std::uint32_t> find_segments();
   bool read_segment(std::uint32_t number, std::uint32_t last);
+  [[nodiscard]] storage_error missing_segment(std::uint32_t number, std::uint32_t last) const;
+  [[nodiscard]] bool skip_segment(const storage_error& altered);
+  void forget_entries();
   bool note_damage(const storage_error& damaged);
-  [[nodiscard]] std::size_t count_needless_damage(std::uint32_t first, std::uint32_t last);
+  [[nodiscard]] std::size_t count_needless_damage(const std::vector<std::uint32_t>& numbers);
   [[nodiscard]] bool skip_entries(readable_file& segment);
   [[nodiscard]] bool skip_to_record(readable_file& segment, std::uint64_t from);
   void enter_segment(std::uint32_t number, const std::string& path, readable_file& segment);
@@ -88,7 +92,9 @@ private:
   /// The last damage up to which the log can be used, and how many come before it.
   std::optional<storage_error> needed_damage_;
   std::size_t needless_damages_ = 0;
+  std::optional<std::uint32_t> next_segment_;
   bool may_be_draft_ = false;
+  bool is_salvaging_ = false;
   /// The log had records before the first that is there.
   bool is_partial_ = false;
   /// D: the highest lsn that is known to have been durable.

@@ -1,5 +1,6 @@
 #include "persistence/loss.hpp"
 
+#include "persistence/log_reader.hpp"
 #include "persistence/readable_part.hpp"
 
 #include <algorithm>
@@ -102,6 +103,16 @@ recovered_log read_log_or_good_part(file_system& files, const std::string& direc
     if (damaged.kind() == damage::none)
       throw;
     return read_what_is_good(files, directory, owner, damaged);
+  }
+}
+
+recovered_log salvage_log(file_system& files, const std::string& directory, const disk_identity& owner) {
+  try {
+    return read_log_or_good_part(files, directory, owner);
+  } catch (const storage_error& damaged) {
+    if (damaged.kind() == damage::none)
+      throw;
+    return log_reader{files, directory, owner}.salvage(damaged);
   }
 }
 

@@ -30,6 +30,9 @@ namespace troupe {
 [[nodiscard]] recovered_log read_log_or_good_part(file_system& files, const std::string& directory,
                                                   const disk_identity& owner);
 
+/// The same for tools that only read. It also returns what is good if segments are missing or cut, or the votes are lost.
+[[nodiscard]] recovered_log salvage_log(file_system& files, const std::string& directory, const disk_identity& owner);
+
 /// The number of a loss that is declared, and for which the log may not have been cut yet. 0: there is none.
 [[nodiscard]] std::uint64_t unfinished_loss(const vote_file& votes, const std::optional<found_hint>& hint);
 

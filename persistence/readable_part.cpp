@@ -25,13 +25,14 @@ std::optional<std::size_t> read_if_readable(file& source, std::uint64_t offset, 
 
 std::unique_ptr<file> open_if_readable(file_system& files, const std::string& path) {
   std::unique_ptr<file> opened;
-  return if_readable([&] { opened = files.open(path, open_mode::read); }) ? std::move(opened) : nullptr;
+  for (int tries = 0; tries < 2; ++tries) // As for a block: one passing error must not cut a log.
+    if (if_readable([&] { opened = files.open(path, open_mode::read); }))
+      break;
+  return opened;
 }
 
 readable_part read_readable(file_system& files, const std::string& path, std::uint64_t most_bytes) {
-  const auto source = open_if_readable(files, path);
-  if (!source)
-    return {{}, 0, 0};
+  const auto source = files.open(path, open_mode::read);
   readable_part part;
   part.size_bytes = source->size();
   part.bytes.resize(std::min(part.size_bytes, most_bytes));

@@ -16,7 +16,7 @@ namespace troupe {
 /// The bytes of a file from its beginning on.
 struct readable_part {
   std::string bytes;
-  /// Of the file; 0 if the device cannot even open it.
+  /// Of the file.
   std::uint64_t size_bytes = 0;
   /// The device cannot read this byte, or one of the 4 KiB from here on: `bytes` ends before it. Nothing if all that
   /// was asked for is there.
@@ -42,6 +42,7 @@ struct readable_part {
 
 /// A file that is read from front to back, some hundred KiB at a time: fresh memory for all of a segment would cost
 /// more than reading it. Of one that the device cannot read as a whole, it has what is in front of the first bad block.
+/// One that the device cannot even open is empty, and unreadable at 0.
 class readable_file {
 public:
   readable_file(file_system& files, const std::string& path);

@@ -110,6 +110,7 @@ TEST_CASE("P6 any syncs fail in any lives of a store, and nothing that was told 
     std::mt19937_64 random{seed};
     operations all{seed};
     ledger told;
+    told.allow_skipping();
     for (int life = 0; life < 12; ++life) {
       CAPTURE(life);
       disk.fail(operation::sync, 1 + random() % (life % 2 == 0 ? 10 : 40), EIO);

@@ -234,6 +234,8 @@ TEST_CASE("the records before the damage are counted, whatever is damaged") {
   SUBCASE("the first segment is missing") {
     node_with_snapshots node;
     node.disk.remove("d/log/" + segment_name(1));
+    CHECK(node.verify().verdict == log_verdict::torn); // A snapshot replaces it.
+    node.disk.remove("d/log/" + segment_name(2));
     CHECK(node.verify().records == 0);
   }
   SUBCASE("the first of all") {

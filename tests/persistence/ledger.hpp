@@ -34,6 +34,9 @@ public:
     saved_.insert({group.value(), at.at});
   }
 
+  /// From now on a start may drop what a snapshot replaces, as it does with files that it cannot sync.
+  void allow_skipping() { may_skip_ = true; }
+
   /// Is something submitted and not done?
   [[nodiscard]] bool is_waiting() const { return !under_way_.empty(); }
   [[nodiscard]] const model& done() const { return done_; }
@@ -97,6 +100,23 @@ private:
     return all;
   }
 
+  [[nodiscard]] bool matches(const model& found, const model& expected) const {
+    if (!may_skip_)
+      return found == expected;
+    auto shorter = expected;
+    for (auto& [group, content] : shorter) {
+      log_write skip;
+      skip.start = found.at(group).start;
+      const place at{group, skip.start->before};
+      const auto last = content.last();
+      if (at.second.index > content.start.before.index && (saved_.contains(at) || tried_.contains(at)))
+        perform(content, skip);
+      if (content.last() != last)
+        return false;
+    }
+    return found == shorter;
+  }
+
   [[nodiscard]] bool is_allowed(const model& found) const {
     auto expected = done_;
     bool has_all_votes = true;
@@ -107,14 +127,14 @@ private:
       has_all_votes = has_all_votes && vote == content.vote;
       expected[group].vote = vote;
     }
-    if (found == expected)
+    if (matches(found, expected))
       return true;
     if (!has_all_votes)
       return false;
     const auto matches_after = [&](log_write part) {
       part.vote = std::nullopt;
       perform(expected[part.group.value()], part);
-      return found == expected;
+      return matches(found, expected);
     };
     for (const auto& each : under_way_) {
       auto start = log_write{each.group, std::nullopt, std::nullopt, {}};
@@ -145,12 +165,15 @@ private:
       if (is_read && test::content_of(log, group, each.at.index.value()) != content_of(each.at))
         return "the snapshot of " + at + " has another content";
     }
+    const bool has_skipped = may_skip_ && !log.report().damaged_snapshots.empty() && !found.snapshots.empty();
+    const auto oldest = has_skipped ? found.snapshots.back().at.index : found.start.oldest_snapshot;
     for (const auto& each : saved_)
-      if (each.first == group && each.second.index >= found.start.oldest_snapshot && !there.contains(each))
+      if (each.first == group && each.second.index >= oldest && !there.contains(each))
         return "the snapshot of " + to_text(each.second) + " is missing";
     return {};
   }
 
+  bool may_skip_ = false;
   model done_;
   std::vector<log_write> under_way_;
   std::set<place> saved_;

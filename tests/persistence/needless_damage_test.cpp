@@ -1,5 +1,6 @@
 // Damage to data that a start does not need costs nothing. All other damage is still refused.
 #include "persistence/data_directory.hpp"
+#include "persistence/loss.hpp"
 #include "tests/persistence/bad_sectors.hpp"
 #include "tests/persistence/snapshots.hpp"
 
@@ -295,6 +296,42 @@ TEST_CASE("a needed segment that cannot be opened is damage, like one with a wro
     log_storage log{*disk, "d/log", options};
     CHECK_FALSE(log.report().lost);
     CHECK(contents(log, 0).vote.lost != 0);
+  }
+}
+
+TEST_CASE("needless damage: a segment before the newest snapshot may be missing or cut") {
+  const log_with_snapshots sound;
+  for (const auto& numbers : {std::vector{1U}, {2U}, {1U, 2U}})
+    for (const int size : {-1, 0, 5000, 16383, 20000}) {
+      INFO("segments ", numbers.front(), " to ", numbers.back(), ", size ", size);
+      const auto disk = sound.copy();
+      for (const auto number : numbers)
+        size < 0 ? disk->remove(path(number)) : disk->resize(path(number), size);
+      CHECK_NOTHROW(log_with_snapshots::require_all_entries(*disk, true));
+      CHECK_FALSE(disk->exists(path(numbers.back())));
+    }
+}
+
+TEST_CASE("a needed segment that is missing or cut stops a start, and tools read all that precedes the damage") {
+  const log_with_snapshots sound;
+  auto options = small_segments(log_with_snapshots::bytes_of_segment);
+  options.may_lose = true;
+  const auto salvaged = [&](const auto& alter) {
+    const auto disk = sound.copy();
+    alter(*disk);
+    CHECK_THROWS_AS(log_storage(*disk, "d/log", options), storage_error);
+    return salvage_log(*disk, "d/log", owner).groups.at(g0).last().value();
+  };
+  for (const std::uint64_t index : {70, 95}) {
+    const auto place = sound.find(index);
+    const auto file = path(place.first);
+    auto before = index;
+    while (sound.find(before).first == place.first)
+      --before;
+    CHECK(salvaged([&](simulated_disk& disk) { disk.resize(file, 16383); }) == 100);
+    CHECK(salvaged([&](simulated_disk& disk) { disk.resize(file, place.second); }) == index - 1);
+    CHECK(salvaged([&](simulated_disk& disk) { disk.resize(file, 0); }) == before);
+    CHECK(salvaged([&](simulated_disk& disk) { disk.remove(file); }) == before);
   }
 }
 

@@ -23,7 +23,7 @@ void log_source::read_entries(log_index next, log_index last,
   constexpr std::size_t read_bytes = std::size_t{4} << 20;
   if (next > last)
     return;
-  const auto read = read_log_or_good_part(files, directory, owner);
+  const auto read = salvage_log(files, directory, owner);
   const auto& log = read.groups.at(group);
   while (next <= last) {
     resolved_read what{directory, group, {}, {}, next, last, read_bytes};
