@@ -536,7 +536,7 @@ class SourceFailover(Case):
         follow(self, master, [node]).kill()
         replica.kill()
         master("PUBLISH", "__sentinel__:hello", f"127.0.0.1,26379,{'a' * 40},0,shop,localhost,{master.port},0")
-        start_import(self, master, [node], "--finish").require_end(0, f"cannot ask the replica {replica.address}")
+        start_import(self, master, [node], "--finish").require_end(0, "cannot ask", replica.address)
 
     def test_a_promoted_replica_counts_while_its_old_master_still_lists_it(self):
         (old, new), [node] = self.pair(), self.cluster(1)
@@ -592,11 +592,34 @@ class TwoMasters(Case):
         wait_for(lambda: old("DBSIZE") == 0, "the restart")
         flags = "--flush", "--finish"
         start_import(self, old, [node], *flags).require_end(1, f"--from {new.address}", "Nothing was written")
+        start_import(self, Relay(self, old), [node], *flags).require_end(1, f"--from {new.address}", "--abort")
         self.assertEqual(node("GET", "n"), b"1")
         old("REPLICAOF", "127.0.0.1", new.port)
         start_import(self, old, [node], *flags).require_end(1, "a replica now")
         start_import(self, new, [node], *flags).require_end(0)
         self.assertEqual(node("GET", "n"), b"2")
+
+    def test_an_unfinished_load_forgets_no_replica(self):
+        (old, new), [node] = self.pair(), self.cluster(1, level=3)
+        old("SET", "loaded", 1)
+        relay = Relay(self, node)
+        relay.drops = lambda sent: b"loaded" in sent
+        importer = start_import(self, old, [relay])
+        wait_for(lambda: node("EXISTS", "loaded"), "the load")
+        importer.kill()
+        new("REPLICAOF", "NO", "ONE")
+        start_import(self, old, [node]).require_end(1, "has not finished loading")
+        start_import(self, old, [node], "--flush", "--finish").require_end(1, f"--from {new.address}")
+        start_import(self, old, [node], "--abort").require_end(0, "incomplete")
+
+    def test_a_replica_that_refuses_info_may_move_to_a_later_one(self):
+        (master, first), [node] = self.pair(), self.cluster(1, level=3)
+        later = self.source("--replicaof", "127.0.0.1", master.port)
+        wait_for(lambda: later("EXISTS", "n"), "the second replica")
+        first("ACL", "SETUSER", "default", "-info")
+        follow(self, master, [node]).kill()
+        first("REPLICAOF", "127.0.0.1", later.port)
+        start_import(self, master, [node], "--finish").require_end(0)
 
     def test_flush_may_name_a_replica_or_another_source(self):
         (master, replica), [node] = self.pair(), self.cluster(1, level=3)

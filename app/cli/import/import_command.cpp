@@ -199,33 +199,59 @@ private:
       print("the source is a Redis Cluster of " + std::to_string(masters.size()) + " masters; offsets are their sums");
     for (const auto& each : masters) {
       auto& added = sources_.emplace_back(sources_.size(), settings_, each, notify);
-      const auto stored =
-          target_->state().is_following ? target_->positions_of(added.number) : std::vector<source_position>{};
-      // --flush may name another source, or a replica. But it must not forget a failover of the same source.
-      for (const auto& position : stored)
-        if (position.is_of_master
-            && (resumes || (!position.servers.empty() && position.servers.back() == each.address)))
-          added.link.expect_master();
-      const auto status = added.link.require_status();
-      for (auto position : stored)
-        if (std::erase(position.servers, each.address) > 0 || resumes || position.history == status.history
-            || position.history == status.former_history)
-          added.replicas.add(position.servers);
-      added.replicas.note_master(status);
-      if (masters.size() == 1 && added.link.needs_master())
-        if (const auto doubt = added.replicas.find_doubt({status.history}, settings_.source_access, notify);
-            !doubt.empty() && settings_.flushes)
-          throw given_up{exit_code::failed, "--flush could delete the better copy: the source " + doubt};
+      const auto status = recall_source(added, resumes);
       if (const auto& master = status.replica_of)
         print("the source is a replica: before the switch, pause its master " + in_plain(to_string(*master), 300)
               + ", and let the replica catch up");
+      else if (masters.size() == 1)
+        report_doubt(added.replicas.find_doubt({status.history}, settings_.source_access, notify));
     }
+  }
+
+  void report_doubt(const std::string& doubt) {
+    if (!doubt.empty() && settings_.flushes)
+      throw given_up{exit_code::failed, "--flush could delete the better copy: the source " + doubt};
+    if (!doubt.empty())
+      print("not safe to switch: the source " + doubt);
+  }
+
+  /// Returns the source's status, and takes over what earlier runs knew of its role and replicas.
+  /// `--flush` may name another source, or a replica. But it must not forget a failover.
+  source_status recall_source(followed_source& from, bool resumes) {
+    const auto& state = target_->state();
+    const auto& address = from.link.master().address;
+    auto stored = state.unloaded ? std::vector{*state.unloaded} : target_->positions_of(from.number);
+    if (!state.is_following)
+      stored.clear();
+    for (const auto& each : stored)
+      if (each.is_of_master && (resumes || (!each.servers.empty() && each.servers.back() == address)))
+        from.link.expect_master();
+    auto status = from.link.require_status();
+    bool is_known = stored.empty();
+    for (auto& each : stored)
+      if (std::erase(each.servers, address) > 0 || resumes || each.history == status.history
+          || each.history == status.former_history) {
+        from.replicas.add(each.servers);
+        is_known = true;
+      }
+    if (!is_known) { // It may be the earlier source, restarted at another address.
+      source_replicas earlier;
+      earlier.note_master(
+          {.history = stored.front().history, .former_history = {}, .replicas = stored.front().servers});
+      if (const auto doubt = earlier.find_doubt({status.history, stored.front().history}, settings_.source_access,
+                                                [](const std::string&) {});
+          !doubt.empty())
+        throw given_up{exit_code::failed,
+                       "the earlier source " + doubt + ". To import another source, first run --abort"};
+    }
+    from.replicas.note_master(status);
+    return status;
   }
 
   /// Only the position of a single master has space for its replicas. A Redis Cluster remembers them itself.
   [[nodiscard]] source_position position_at(const followed_source& from, std::int64_t offset, unsigned database) const {
     source_position position{from.link.history(), offset, database, from.link.needs_master()};
-    if (sources_.size() == 1 && target_->limits().has_newer_commands) {
+    if (sources_.size() == 1 && target_->limits().has_newer_commands && !from.replicas.all().empty()) {
       position.servers = from.replicas.all();
       position.servers.push_back(from.link.master().address);
     }
@@ -308,6 +334,8 @@ private:
       remedy_ = "The cluster may be read-only. Run troupe import again, or with --abort";
     target_->begin();
     note_begun(how_to_begin_again);
+    if (const auto source = position_at(sources_.front(), 0, 0); source.is_of_master && !source.servers.empty())
+      target_->note_unloaded(source);
     std::uint64_t keys = 0;
     for (auto& each : sources_)
       keys += load_file(each, files[each.number]);

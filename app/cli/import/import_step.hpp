@@ -30,13 +30,13 @@ struct source_position {
   std::int64_t offset = 0;            ///< Of the last byte before this place.
   unsigned database = 0;              ///< The source does not repeat SELECT when a replica resumes.
   bool is_of_master = false;          ///< The import has followed a master, so no replica can tell that it is complete.
-  std::vector<endpoint> servers = {}; ///< Its replicas and earlier masters, and last the source itself.
+  std::vector<endpoint> servers = {}; ///< Its replicas and earlier masters. If there are any, the source is last.
 
   friend bool operator==(const source_position&, const source_position&) = default;
 };
 
 /// A store's positions, by `source_master::name`. It keeps them as text, with a line for each.
-/// A plus before the offset stands for `is_of_master`. Earlier releases read that as the same number.
+/// A sign before the offset stands for `is_of_master`. Earlier releases read that as the same number.
 /// Each of its `servers` comes before it, as `replica 0 0 HOST:PORT`. Release 0.4 reads that as an unknown master.
 using position_list = std::map<std::string, source_position>;
 
@@ -45,7 +45,7 @@ using position_list = std::map<std::string, source_position>;
   for (const auto& [name, each] : positions) {
     for (const auto& server : each.servers)
       out << "replica 0 0 " << to_string(server) << '\n';
-    out << each.history << (each.is_of_master ? " +" : " ") << each.offset << ' ' << each.database
+    out << each.history << (each.is_of_master && each.offset >= 0 ? " +" : " ") << each.offset << ' ' << each.database
         << (name.empty() ? "" : ' ' + name + '\n');
   }
   return out.str();
@@ -55,7 +55,7 @@ using position_list = std::map<std::string, source_position>;
   position_list all;
   std::istringstream in{text};
   for (source_position found; in >> found.history >> std::ws;) {
-    found.is_of_master = in.peek() == '+';
+    found.is_of_master = in.peek() == '+' || in.peek() == '-';
     if (!(in >> found.offset >> found.database))
       break;
     std::string name;

@@ -115,9 +115,12 @@ void import_target::read_state(const std::vector<resp_reply>& replies) {
     const auto& parts = replies.at(i).elements;
     if (parts.size() < 5)
       throw backup::given_up{exit_code::failed, to_string(settings_.at) + ": it is no node of Troupe"};
-    stores_[i].positions = positions_in(parts[2].text);
+    auto& positions = stores_[i].positions = positions_in(parts[2].text);
+    std::optional<source_position> unloaded;
+    if (positions.size() == 1 && positions.begin()->second.offset < 0)
+      unloaded = std::exchange(positions, {}).begin()->second;
     if (i == 0)
-      state_ = {parts[0].number != 0, parts[1].number != 0, false, stores_[i].positions, {}};
+      state_ = {parts[0].number != 0, parts[1].number != 0, false, positions, {}, 0, unloaded};
     // A run that began since group 0 replied has a higher number.
     if (!state_.is_following && parts[1].number != 0 && parts[0].number <= replies.front().elements[0].number)
       state_.is_ending = true;
@@ -163,6 +166,13 @@ void import_target::begin() {
   settings_.flushes ? ask_stores({"BEGIN", run, "FLUSH"}) : ask_stores({"BEGIN", run});
   for (auto& each : stores_)
     each.positions.clear();
+}
+
+void import_target::note_unloaded(source_position source) {
+  source.offset = -1;
+  stores_.front().positions[masters_.front().name] = std::move(source);
+  stores_.front().is_due = true;
+  send_steps();
 }
 
 void import_target::resume() {

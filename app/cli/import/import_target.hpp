@@ -20,6 +20,8 @@ struct target_state {
   position_list positions; ///< Group 0's. None until all RDB files are loaded.
   std::string failure;     ///< In words, with a remedy. Empty if no command has failed.
   std::int64_t keys = 0;   ///< Libraries of functions included.
+  /// What a run knew of its single master, if it has ended before the RDB file was loaded.
+  std::optional<source_position> unloaded = {};
 };
 
 /// Every call retries for up to `--timeout`, at all nodes. Then it throws `backup::given_up`.
@@ -44,6 +46,8 @@ public:
   /// Makes the cluster read-only, and stops expiry. With `--flush` it deletes all keys first.
   /// Throws `superseded` if the import that `state` shows has ended meanwhile.
   void begin();
+  /// Stores `target_state::unloaded`, as a position with the offset -1.
+  void note_unloaded(source_position source);
   /// Takes over from earlier runs, and updates `state`.
   void resume();
   /// Executes a step of an RDB file. Throws `must_begin_again` if a command fails.

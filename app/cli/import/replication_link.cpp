@@ -75,6 +75,8 @@ void replication_link::fail(const resp_reply& why) const {
     words += "; it takes no replicas, so use troupe restore";
   else if (why.is_lost() && observer_.has_connected() && history_.empty() && !settings_.source_access.credentials)
     words += "; if it needs TLS, give --from-tls-ca";
+  else if (why.is_lost())
+    words += "; if a replica has taken its place, give that as --from";
   throw backup::given_up{why.is_lost() ? exit_code::unreachable : exit_code::failed,
                          "the source " + to_string(master_.address) + ": " + words};
 }

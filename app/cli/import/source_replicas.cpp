@@ -32,13 +32,14 @@ bool source_replicas::note_master(const source_status& status) {
 // After a partition, the old master still lists it for a minute.
 // A restart of either side changes the ids again. So a former replica with any other id counts, too.
 // One that is still listed does not: behind NAT, its address may lead to an unrelated server.
-std::string source_replicas::doubt_from(const endpoint& address, const source_status& its, bool is_listed) const {
+std::string source_replicas::doubt_from(const endpoint& address, const source_status& its, bool is_listed,
+                                        const std::set<std::string>& followed) const {
   const auto other = in_plain(to_string(its.replica_of.value_or(address)), 300);
   if (its.history == master_.former_history)
     return its.replica_of || its.offset < master_.former_end
         ? ""
         : "has a former master that may still take writes; make " + other + " a replica, or stop it";
-  if (its.former_history == master_.history)
+  if (followed.contains(its.former_history))
     return "has a replica that was promoted; go on with --from " + other
         + ", or stop that server if your service does not use it";
   if (its.has_lost_master || is_listed)
@@ -47,44 +48,54 @@ std::string source_replicas::doubt_from(const endpoint& address, const source_st
       + ", and otherwise stop " + in_plain(to_string(address), 300);
 }
 
+// Silence disproves no earlier reply. A refused connection does: that server has stopped.
+void source_replicas::ask(const endpoint& server, std::size_t masters, const server_access& access,
+                          const replication_link::listener& notify) {
+  constexpr std::chrono::seconds timeout{1};
+  auto& last = results_[to_string(server)];
+  if (last.next_try && now() < *last.next_try)
+    return;
+  const auto deadline = now() + timeout;
+  auto connection = connection_to({server}, access, timeout);
+  const auto reply = connection.try_once({{"INFO", "replication"}}, {deadline, deadline}).replies.front();
+  last.failure.clear();
+  if (auto status = status_in_info(reply.text)) {
+    last.status = std::move(status);
+    return;
+  }
+  const bool is_silent = now() >= deadline;
+  if (is_silent ? connection.has_connected() : !reply.is_lost())
+    last.failure = in_plain(reply.text, 200);
+  else if (!is_silent)
+    last.status.reset();
+  // Most rounds skip the silent ones. Otherwise the source's pings would outrun every comparison of offsets.
+  const auto pause = is_silent ? 3 * timeout * static_cast<int>(known_.size() * masters) : duration{};
+  if (!std::exchange(last.next_try, now() + pause))
+    notify("cannot ask the source's replica or former master " + in_plain(to_string(server), 300) + " ("
+           + in_plain(reply.text, 200) + "); before you move the clients, check that it takes no writes");
+}
+
 std::string source_replicas::find_doubt(const std::set<std::string>& followed, const server_access& access,
                                         const replication_link::listener& notify) {
-  constexpr std::chrono::seconds timeout{1};
   auto listed = master_.replicas;
   for (const auto& each : std::vector{known_}) {
-    const auto name = in_plain(to_string(each), 300);
-    auto& last = results_[name];
-    if (last.doubt.empty() && last.next_try && now() < *last.next_try)
-      continue;
-    const bool is_listed = std::ranges::count(listed, each) > 0;
-    const auto deadline = now() + timeout;
-    auto connection = connection_to({each}, access, timeout);
-    const auto reply = connection.try_once({{"INFO", "replication"}}, {deadline, deadline}).replies.front();
-    if (const auto its = status_in_info(reply.text)) {
-      last.doubt = followed.contains(its->history) ? "" : doubt_from(each, *its, is_listed);
-      if (its->history == master_.history) {
-        listed.insert(listed.end(), its->replicas.begin(), its->replicas.end());
-        add(its->replicas);
-        if (!its->replica_of) // The import has gone on at this one.
-          std::erase(known_, each);
-      }
-    } else {
-      // Silence disproves no doubt. A refused connection does: that server has stopped.
-      const bool is_silent = now() >= deadline;
-      const bool is_running = is_silent ? connection.has_connected() : !reply.is_lost();
-      if (is_running && !is_listed)
-        last.doubt = "has a former replica or master that cannot be asked (" + in_plain(reply.text, 200) + "); let "
-            + name + " reply to INFO with the source's login, or stop it";
-      else if (!is_silent)
-        last.doubt.clear();
-      // Most rounds skip the silent ones. Otherwise the source's pings would outrun every comparison of offsets.
-      const auto pause = is_silent ? 3 * timeout * std::ssize(known_) * std::ssize(followed) : duration{};
-      if (!std::exchange(last.next_try, now() + pause))
-        notify("cannot ask the replica " + name + " (" + in_plain(reply.text, 200)
-               + "); before you move the clients, check that it was not promoted");
+    ask(each, followed.size(), access, notify);
+    if (const auto& its = results_[to_string(each)].status; its && its->history == master_.history) {
+      listed.insert(listed.end(), its->replicas.begin(), its->replicas.end());
+      add(its->replicas);
+      if (!its->replica_of) // The import has gone on at this one.
+        std::erase(known_, each);
     }
-    if (!last.doubt.empty())
-      return last.doubt;
+  }
+  for (const auto& each : known_) {
+    const auto& last = results_[to_string(each)];
+    const bool is_listed = std::ranges::count(listed, each) > 0;
+    if (last.status && !followed.contains(last.status->history))
+      if (auto doubt = doubt_from(each, *last.status, is_listed, followed); !doubt.empty())
+        return doubt;
+    if (!last.failure.empty() && !is_listed)
+      return "has a former replica or master that cannot be asked (" + last.failure + "); let "
+          + in_plain(to_string(each), 300) + " reply to INFO with the source's login, or stop it";
   }
   return "";
 }

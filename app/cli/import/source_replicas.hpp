@@ -30,12 +30,17 @@ public:
                                        const replication_link::listener& notify);
 
 private:
+  /// What is known of a server.
   struct last_result {
-    std::string doubt;
-    std::optional<instant> next_try; ///< Set once it could not be asked.
+    std::optional<source_status> status; ///< Its last reply, unless it has stopped since.
+    std::string failure;                 ///< Why it has not replied, if it runs.
+    std::optional<instant> next_try;     ///< Set once it could not be asked.
   };
 
-  [[nodiscard]] std::string doubt_from(const endpoint& address, const source_status& its, bool is_listed) const;
+  void ask(const endpoint& server, std::size_t masters, const server_access& access,
+           const replication_link::listener& notify);
+  [[nodiscard]] std::string doubt_from(const endpoint& address, const source_status& its, bool is_listed,
+                                       const std::set<std::string>& followed) const;
 
   source_status master_;
   std::vector<endpoint> known_;
