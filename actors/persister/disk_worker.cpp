@@ -223,7 +223,8 @@ private:
   void begin(const carry_out_job& m, const fetch_piece& what) {
     piece_read report{what, {}, {}};
     try {
-      report.bytes = shared_bytes{m.read()->read(what.offset, what.max_bytes)};
+      if (retry_if_full(m, [&] { report.bytes = shared_bytes{m.read()->read(what.offset, what.max_bytes)}; }))
+        return;
     } catch (const std::bad_alloc&) {
       throw; // That is no damage.
     } catch (const std::exception& failure) {

@@ -239,7 +239,7 @@ TEST_CASE("The disk worker opens a file again after a pause, while even that nee
   int replies = 0;
   const auto reader = disk.system.spawn([&]() -> caf::behavior {
     return {[&](const log_read&) { ++replies; }, [&](const snapshot_checked&) { ++replies; },
-            [&](const state_built&) { ++replies; }};
+            [&](const state_built&) { ++replies; }, [&](const piece_read&) { ++replies; }};
   });
   SUBCASE("entries") {
     caf::anon_send(disk.worker, carry_out_read{caf::actor_cast<log_reader_actor>(reader), {}, 1, [&] {
@@ -251,6 +251,11 @@ TEST_CASE("The disk worker opens a file again after a pause, while even that nee
     caf::anon_send(
         disk.worker,
         carry_out_job{{caf::actor_cast<snapshot_listener>(reader), {}, check_snapshot{}}, {}, open_snapshot, {}});
+  }
+  SUBCASE("a snapshot to send") {
+    caf::anon_send(
+        disk.worker,
+        carry_out_job{{caf::actor_cast<snapshot_listener>(reader), {}, fetch_piece{}}, {}, open_snapshot, {}});
   }
   SUBCASE("a snapshot to load") {
     caf::anon_send(disk.worker,
