@@ -47,7 +47,15 @@ struct growing_cluster : real_cluster {
     tickets[id] = scratch / ("ticket-" + std::to_string(++issued));
     how.insert(how.begin(), "member");
     how.insert(how.end(), {"--id", std::to_string(id), "--address", to_string(node(id).peer), "--ticket", tickets[id]});
-    require_end(tool(at, how), 0, "is invited");
+    auto ended = tool(at, how);
+    // A replacement is refused while the replica of a restarted node catches up.
+    const auto is_final = [&] { return ended.err.find("has not caught up") == std::string::npos; };
+    CHECK(comes_true([&] {
+      if (!is_final())
+        ended = tool(at, how);
+      return is_final();
+    }));
+    require_end(ended, 0, "is invited");
   }
 
   words with_ticket(std::uint64_t id, const words& more = {}) {
