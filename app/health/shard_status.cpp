@@ -79,7 +79,7 @@ void add_replica_problems(std::vector<cluster_problem>& problems, const sharding
     if (health == sharding::replica_health::damaged)
       problems.push_back({"cannot_vote", each.id,
                           "node " + troupe::text(each.id) + " cannot vote in " + name + ": its log was damaged",
-                          "keep it running: the group's leader repairs its log"});
+                          "keep it running: the group's leader repairs its log, if the others can elect one"});
     else if (health == sharding::replica_health::lagging && is_cut_off)
       problems.push_back({"lagging", each.id,
                           "node " + troupe::text(each.id) + " lags in " + name

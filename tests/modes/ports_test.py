@@ -58,6 +58,11 @@ class ClientPort(Case):
             self.troupe("status", "--at", node.address).require_end(3, "or already there")
         self.troupe("shard", "status", "--at", node.address).require_end(3, "until it has caught up with a leader")
 
+    def test_a_store_that_has_applied_no_entry_replies_as_redis_7_2(self):
+        for shape in [], ["--sharded"]:
+            nodes = self.cluster(3, *shape, level=4)
+            self.assertRaisesRegex(redis.ResponseError, "Unbalanced 'xread'", nodes[0], "XREAD", "STREAMS", "s", "s", 0)
+
     def test_it_has_the_server_commands_of_newer_releases(self):
         [node] = self.cluster(1, level=3)
         self.assertEqual(node.info("redis_version"), "7.2.4")

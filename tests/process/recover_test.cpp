@@ -188,7 +188,7 @@ TEST_CASE("All members of a new cluster have the data of the best copy, and no n
   for (int id = 1; id <= 3; ++id)
     std::filesystem::remove_all(disk(id));
   recover_to({copy_at(1), copy_at(2), copy_at(3)}, 4, "a new cluster was made of one of these directories before");
-  recover_to({copy_at(1), copy_at(2), copy_at(3), "--accept-loss"}, 0, "Node 1 of the new cluster");
+  recover_to({copy_at(1), copy_at(2), copy_at(3), "--accept-loss"}, 0, "Node 1 of the new cluster has what is left");
 }
 
 TEST_CASE("recover tells damage and what follows from it, a node that runs, and another cluster's disk") {

@@ -270,6 +270,10 @@ TEST_CASE("shards: recover --to-backup saves all keys of a cluster that was kill
   growing_cluster plain{1};
   require_end(plain.tool(1, {"restore", file}), 0);
   check_filled(plain.node(1).client, keys);
+  for (const std::string log : {"/log", "/groups/1"}) {
+    REQUIRE(std::filesystem::remove(directory(2) + log + "/votes"));
+    require_end(run_to_end({"recover", "--dry-run", directory(1), directory(2)}), 4, directory(2) + log + "/votes");
+  }
 }
 
 TEST_CASE("shards: recover does not count the older copy of a disk") {

@@ -40,13 +40,15 @@ public:
     const auto controller = std::make_shared<sharding::root_machine>(shard_count, users);
     replay_log({files_, replica_directory::path_of(best.directory, no_group), best.owner, no_group}, best.last->index,
                controller);
-    for (const auto at : root.clusters.front())
+    for (const auto at : root.clusters.front()) {
+      report_damage(all[at].copy.directory, all[at].log);
       examine_replicas(all[at].copy, std::ranges::count(root.outdated, at) > 0);
+    }
     choose_copies();
     if (!file) {
       const bool is_complete = report(std::cout, controller->map(), root);
       std::cout << "troupe recover --to-backup FILE" << (is_complete ? "" : " --accept-loss")
-                << " saves what is left. If each group has a majority of its original disks, start these instead.\n";
+                << " saves what is left. If each group has a majority of sound original disks, start these instead.\n";
       return is_complete ? exit_code::ok : exit_code::unreachable;
     }
     if (!report(std::cerr, controller->map(), root) && !settings_.accepts_loss)
@@ -78,10 +80,21 @@ private:
     return bytes;
   }
 
+  void report_damage(const std::string& directory, const log_inspection& found) {
+    progress_.clear();
+    if (found.verdict > log_verdict::torn)
+      for (const auto& each : found.problems)
+        std::cerr << in_plain(each.file, 400) << ": " << in_plain(each.reason, 1000) << '\n';
+    for (const auto& each : found.losses)
+      std::cerr << in_plain(directory, 400) << " has lost entries of group " << each.group.value() << " to damage\n";
+  }
+
   /// Without a sound list, it takes the directories that are there. None of them counts as sound then.
   void examine_replicas(const disk_copy& node, bool is_outdated) {
     if (is_outdated)
       std::cerr << in_plain(node.directory, 400) << " is an older copy: its node has started since\n";
+    else
+      examined_.insert(node.owner.node);
     std::map<group_id, std::size_t> sizes;
     try {
       for (const auto& [group, members] : replica_directory::read_list(files_, node.directory).replicas)
@@ -96,11 +109,7 @@ private:
     for (const auto& [id, size] : sizes) {
       progress_.show(std::chrono::steady_clock::now(), "reading group " + std::to_string(id.value()));
       const auto found = verify_log(files_, node.directory, id);
-      if (found.verdict > log_verdict::torn) {
-        progress_.clear();
-        for (const auto& each : found.problems)
-          std::cerr << in_plain(each.file, 400) << ": " << in_plain(each.reason, 1000) << '\n';
-      }
+      report_damage(node.directory, found);
       auto& group = groups_[id];
       group.members = std::max(group.members, size);
       if (size > 0 && !is_outdated && found.verdict <= log_verdict::torn && found.losses.empty() && !found.is_restless)
@@ -145,10 +154,11 @@ private:
         is_complete = is_complete && remains.is_complete() && !group.repair;
         if (group.repair)
           out << "group " << id.value() << " was being repaired, so it may lack acknowledged writes\n";
-        out << "group " << id.value() << ": " << remains.sound.size() << " sound copies of " << remains.members;
-        std::string_view before = ", too few to know what is missing; look for the disk of node ";
+        out << "group " << id.value() << ": " << remains.sound.size() << " sound copies of " << remains.members
+            << (remains.is_complete() ? "" : ", too few to know what is missing");
+        std::string_view before = "; look for the disk of node ";
         for (const auto& each : group.members)
-          if (!remains.is_complete() && !remains.sound.contains(each.id))
+          if (!remains.is_complete() && !examined_.contains(each.id))
             out << std::exchange(before, " or ") << each.id.value();
         out << '\n';
       }
@@ -185,6 +195,7 @@ private:
   const recover_settings& settings_;
   progress_line progress_;
   std::map<group_id, group_remains> groups_;
+  std::set<peer_id> examined_; ///< The nodes whose latest disks were given.
   sharding::newest_copies copies_{shard_count};
   std::map<shard_id, group_id> chosen_;
   std::uint64_t keys_ = 0;
