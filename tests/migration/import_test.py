@@ -599,6 +599,20 @@ class TwoMasters(Case):
         start_import(self, new, [node], *flags).require_end(0)
         self.assertEqual(node("GET", "n"), b"2")
 
+    def test_flush_does_not_go_back_to_the_replaced_side(self):
+        (old, new), [node] = self.pair(), self.cluster(1, level=3)
+        staying = self.source("--replicaof", "127.0.0.1", old.port)
+        wait_for(lambda: staying("EXISTS", "n"), "the second replica")
+        follow(self, old, [node]).kill()
+        new("REPLICAOF", "NO", "ONE")
+        new("INCR", "n")
+        importer = start_import(self, new, [node])
+        wait_for(lambda: node("GET", "n") == b"2", "the write")
+        importer.kill()
+        for source in staying, Relay(self, old):
+            start_import(self, source, [node], "--flush", "--finish").require_end(1, f"--from {new.address}")
+        self.assertEqual(node("GET", "n"), b"2")
+
     def test_an_unfinished_load_forgets_no_replica(self):
         (old, new), [node] = self.pair(), self.cluster(1, level=3)
         old("SET", "loaded", 1)

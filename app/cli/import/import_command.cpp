@@ -203,7 +203,7 @@ private:
       if (const auto& master = status.replica_of)
         print("the source is a replica: before the switch, pause its master " + in_plain(to_string(*master), 300)
               + ", and let the replica catch up");
-      else if (masters.size() == 1)
+      if (masters.size() == 1 && (!status.replica_of || (settings_.flushes && target_->state().is_following)))
         report_doubt(added.replicas.find_doubt({status.history}, settings_.source_access, notify));
     }
   }
@@ -243,6 +243,8 @@ private:
           !doubt.empty())
         throw given_up{exit_code::failed,
                        "the earlier source " + doubt + ". To import another source, first run --abort"};
+      if (earlier.has_met(status.history))
+        from.replicas.add(stored.front().servers);
     }
     from.replicas.note_master(status);
     return status;

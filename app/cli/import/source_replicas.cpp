@@ -100,4 +100,9 @@ std::string source_replicas::find_doubt(const std::set<std::string>& followed, c
   return "";
 }
 
+bool source_replicas::has_met(const std::string& history) const {
+  return std::ranges::any_of(
+      results_, [&](const auto& each) { return each.second.status && each.second.status->history == history; });
+}
+
 } // namespace troupe::importing

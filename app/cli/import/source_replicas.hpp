@@ -29,6 +29,9 @@ public:
   [[nodiscard]] std::string find_doubt(const std::set<std::string>& followed, const server_access& access,
                                        const replication_link::listener& notify);
 
+  /// Returns whether a server has reported this replication id to `find_doubt`.
+  [[nodiscard]] bool has_met(const std::string& history) const;
+
 private:
   /// What is known of a server.
   struct last_result {
