@@ -58,10 +58,17 @@ class ClientPort(Case):
             self.troupe("status", "--at", node.address).require_end(3, "or already there")
         self.troupe("shard", "status", "--at", node.address).require_end(3, "until it has caught up with a leader")
 
-    def test_a_store_that_has_applied_no_entry_replies_as_redis_7_2(self):
-        for shape in [], ["--sharded"]:
-            nodes = self.cluster(3, *shape, level=4)
-            self.assertRaisesRegex(redis.ResponseError, "Unbalanced 'xread'", nodes[0], "XREAD", "STREAMS", "s", "s", 0)
+    def test_reads_reply_as_redis_7_2_before_the_first_write_of_level_4(self):
+        for shape in [1], [3, "--sharded"]:
+            nodes = self.cluster(*shape, level=3)
+            nodes[0]("ZADD", "z", 0.1, "a")
+            for each in nodes:
+                each.kill()
+                each.arguments[each.arguments.index("--max-feature-level") + 1] = "4"
+                each.start()
+            self.assertEqual(wait_for(lambda: nodes[0]("ZSCORE", "z", "a"), "the score"), b"0.10000000000000001")
+            self.troupe("upgrade", "finish", "--at", nodes[0].address).require_end(0)
+            self.assertEqual([each("ZSCORE", "z", "a") for each in nodes], [b"0.1"] * len(nodes))
 
     def test_it_has_the_server_commands_of_newer_releases(self):
         [node] = self.cluster(1, level=3)
