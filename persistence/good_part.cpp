@@ -16,9 +16,9 @@ std::string log_reader::find_segment(std::uint32_t number) const {
 }
 
 /// Walks these segments, and returns how many damaged places can be skipped without a loss.
-std::size_t log_reader::count_needless_damage(const std::vector<std::uint32_t>& numbers) try {
+std::size_t log_reader::count_needless_damage(const std::set<std::uint32_t>& numbers) try {
   for (const auto number : numbers)
-    if (!read_segment(number, numbers.back()))
+    if (!read_segment(number, *numbers.rbegin()))
       return needless_damages_;
   return skipped_.is_covered(log_) ? damages_ : needless_damages_;
 } catch (const storage_error&) {
@@ -27,6 +27,7 @@ std::size_t log_reader::count_needless_damage(const std::vector<std::uint32_t>& 
 
 recovered_log log_reader::salvage(const storage_error& cause) {
   is_salvaging_ = true;
+  skipped_.ignore_lost_groups();
   return read_good_part(cause, false);
 }
 
@@ -37,31 +38,31 @@ recovered_log log_reader::read_good_part(const storage_error& cause, bool may_be
     throw damage_at(hint_path(directory_), {}, "missing");
   const auto hint = log_.hint->says;
   const auto is_leaving = [&](std::uint32_t number) { return number > hint.last_segment && number <= hint.leaving; };
-  auto last = std::max(hint.first_segment, hint.last_segment);
   const auto names = files_.list(directory_);
-  std::vector<std::uint32_t> numbers;
+  std::set<std::uint32_t> numbers;
   for (const auto& name : names)
-    if (const auto number = segment_number(name); number && !is_leaving(*number) && *number >= hint.first_segment) {
-      last = std::max(last, *number);
-      if (is_salvaging_)
-        numbers.push_back(*number);
-    }
-  std::vector<std::string> segments;
-  for (auto number = hint.first_segment; number <= last && !is_salvaging_; ++number) {
-    segments.push_back(find_segment(number));
-    numbers.push_back(number);
-  }
+    if (const auto number = segment_number(name); number && !is_leaving(*number) && *number >= hint.first_segment)
+      numbers.insert(*number);
+  const auto last = std::max({hint.first_segment, hint.last_segment, numbers.empty() ? 0 : *numbers.rbegin()});
+  std::set<std::string> drafts;
+  for (const auto& name : names)
+    if (const auto number = segment_number(name.substr(0, segment_name(1).size())).value_or(0);
+        may_be_draft && number >= hint.first_segment && number <= last && name == draft_of(segment_name(number))
+        && numbers.insert(number).second)
+      drafts.insert(name);
   durable_ = hint.durable;
   most_skipped_ = log_reader{*this}.count_needless_damage(numbers);
   for (const auto number : numbers)
-    if (!read_segment(number, numbers.back()))
+    if (!read_segment(number, *numbers.rbegin()))
       break;
   if (!log_.end && is_salvaging_)
     throw cause;
   if (!log_.end) { // Even the first header is lost, so the log begins anew.
-    const auto size_bytes = readable_file{files_, segments.front()}.size_bytes();
-    enter(make_header(numbers.front(), whole_blocks(std::max<std::uint64_t>(size_bytes, segment_header_bytes)), 1));
+    const auto size_bytes = readable_file{files_, find_segment(hint.first_segment)}.size_bytes();
+    enter(make_header(hint.first_segment, whole_blocks(std::max<std::uint64_t>(size_bytes, segment_header_bytes)), 1));
   }
+  for (auto number = log_.end->segment.number; number < last && !is_salvaging_; ++number)
+    static_cast<void>(find_segment(number + 1));
   if (damages_ > 0 && !skipped_.cover(log_))
     throw *log_.report.skipped; // The device has read differently the second time.
 
@@ -79,7 +80,7 @@ recovered_log log_reader::read_good_part(const storage_error& cause, bool may_be
         static_cast<void>(find_header(*other, path, readable_file{files_, path}.front(segment_header_bytes)));
       log_.leaving.push_back(*other);
     } else if ((other && *other < hint.first_segment)
-               || (is_leftover(name) && std::count(segments.begin(), segments.end(), directory_ + "/" + name) == 0)) {
+               || (is_leftover(name) && !drafts.contains(name))) {
       log_.report.removed.push_back(name);
     }
   }

@@ -131,6 +131,8 @@ void log_storage::adopt(recovered_log log) {
   cut_for_ = log.hint->says.cut_for;
   for (const auto& [number, salt] : log.salts)
     segments_[number] = std::make_shared<segment_in_use>(segment_in_use{salt});
+  // A skipped segment stays in the hint until it retires. Before that, the new starts may not be durable.
+  segments_.try_emplace(log.hint->says.first_segment, std::make_shared<segment_in_use>());
   auto segment = files_.open(directory_ + "/" + segment_name(log.end->segment.number), open_mode::update);
   const auto has_its_room = segment->is_overwritten_in_place();
   tail_.take_up(*log.end, std::move(segment));

@@ -144,11 +144,15 @@ segment_header log_reader::make_header(std::uint32_t number, std::uint64_t size_
   return {owner_, number, size_bytes, salt_of(owner_, number), first_lsn, chain, true};
 }
 
-/// Of the segment behind the one the walk is in, which must be there.
-std::optional<segment_header> log_reader::find_next_header() const {
+/// Of the segment behind the one the walk is in. Nothing if that is missing or damaged.
+std::optional<segment_header> log_reader::find_next_header() const try {
   const auto number = log_.end->segment.number + 1;
   const auto path = find_segment(number);
   return find_header(number, path, readable_file{files_, path}.front(front_bytes));
+} catch (const storage_error& altered) {
+  if (altered.kind() == damage::none)
+    throw;
+  return std::nullopt;
 }
 
 /// Throws unless the segment begins where the one before it ended.

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -49,7 +50,7 @@ private:
   [[nodiscard]] bool skip_segment(const storage_error& altered);
   void forget_entries();
   bool note_damage(const storage_error& damaged);
-  [[nodiscard]] std::size_t count_needless_damage(const std::vector<std::uint32_t>& numbers);
+  [[nodiscard]] std::size_t count_needless_damage(const std::set<std::uint32_t>& numbers);
   [[nodiscard]] bool skip_entries(readable_file& segment);
   [[nodiscard]] bool skip_to_record(readable_file& segment, std::uint64_t from);
   void enter_segment(std::uint32_t number, const std::string& path, readable_file& segment);

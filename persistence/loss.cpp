@@ -107,13 +107,21 @@ recovered_log read_log_or_good_part(file_system& files, const std::string& direc
 }
 
 recovered_log salvage_log(file_system& files, const std::string& directory, const disk_identity& owner) {
+  recovered_log log;
   try {
-    return read_log_or_good_part(files, directory, owner);
+    log = read_log_or_good_part(files, directory, owner);
   } catch (const storage_error& damaged) {
     if (damaged.kind() == damage::none)
       throw;
-    return log_reader{files, directory, owner}.salvage(damaged);
+    log = log_reader{files, directory, owner}.salvage(damaged);
   }
+  if (log.report.lost) // A snapshot that the entries continue replaces a lost start record.
+    std::erase_if(log.report.lost->without_beginning, [&](group_id group) {
+      skipped_damage skipped{files, directory, owner};
+      skipped.note_missing(group, log.groups.at(group).places().front().first.before());
+      return skipped.cover(log);
+    });
+  return log;
 }
 
 std::uint64_t unfinished_loss(const vote_file& votes, const std::optional<found_hint>& hint) {

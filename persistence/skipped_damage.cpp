@@ -50,7 +50,8 @@ const std::vector<snapshot_mark>& skipped_damage::sound_snapshots(group_id group
 std::optional<std::map<group_id, log_start>> skipped_damage::find_starts(const group_logs& groups) {
   const auto is_known = [this](group_id group) { return damaged_up_to_.contains(group); };
   if (groups.empty()
-      || (has_gap_ && !std::ranges::all_of(vote_file{files_, directory_, owner_, false}.groups(), is_known)))
+      || (has_gap_ && needs_all_groups_
+          && !std::ranges::all_of(vote_file{files_, directory_, owner_, false}.groups(), is_known)))
     return std::nullopt;
   std::map<group_id, log_start> starts;
   for (const auto& [group, damaged] : damaged_up_to_) {

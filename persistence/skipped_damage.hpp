@@ -28,7 +28,11 @@ public:
   void note_bad_segment(const group_logs& groups, std::uint32_t segment);
   /// Notes that records of unknown content were skipped. They may belong to any group.
   void note_gap();
+  /// Notes that the group's entries up to `last` are not there.
+  void note_missing(group_id group, log_index last) { damaged_up_to_[group] = last; }
   void note_good(const record_header& header);
+  /// Accepts a gap even if a group may have all its records in it. Then the votes, which list the groups, are not read.
+  void ignore_lost_groups() { needs_all_groups_ = false; }
 
   /// Returns whether sound snapshots replace all damage in `log`, as far as that is read.
   [[nodiscard]] bool is_covered(const recovered_log& log) { return find_starts(log.groups).has_value(); }
@@ -51,6 +55,7 @@ private:
   /// After a gap, nothing is known of the groups that are missing here.
   std::map<group_id, log_index> damaged_up_to_;
   bool has_gap_ = false;
+  bool needs_all_groups_ = true;
 };
 
 } // namespace troupe

@@ -308,7 +308,7 @@ TEST_CASE("needless damage: a segment before the newest snapshot may be missing 
       for (const auto number : numbers)
         size < 0 ? disk->remove(path(number)) : disk->resize(path(number), size);
       CHECK_NOTHROW(log_with_snapshots::require_all_entries(*disk, true));
-      CHECK_FALSE(disk->exists(path(numbers.back())));
+      CHECK_FALSE(disk->exists(path(numbers.front())));
     }
 }
 
@@ -333,6 +333,78 @@ TEST_CASE("a needed segment that is missing or cut stops a start, and tools read
     CHECK(salvaged([&](simulated_disk& disk) { disk.resize(file, 0); }) == before);
     CHECK(salvaged([&](simulated_disk& disk) { disk.remove(file); }) == before);
   }
+}
+
+TEST_CASE("needless damage: a start that skips a missing segment may end at any call") {
+  const auto sound = log_with_snapshots{}.copy();
+  const auto options = small_segments(log_with_snapshots::bytes_of_segment);
+  std::uint64_t last = 100;
+  {
+    // The last segment has no space for the new start.
+    log_storage log{*sound, "d/log", options};
+    while (read_whole_log(*sound, "d/log", owner).end->offset + record_bytes(start_payload_bytes)
+           <= options.segment_bytes) {
+      ++last;
+      submit(log, {appending(g0, {batch(1, last, {"x"})})});
+    }
+  }
+  sound->remove(path(1));
+  sound->remove(path(2));
+  sound->sync_directory("d/log");
+  for (int failing = 1, calls = 1; failing <= calls; ++failing) {
+    CAPTURE(failing);
+    const auto disk = sound->clone();
+    calls = 0;
+    disk->on_call([&](const simulated_disk::call& each) {
+      return each.is_change && ++calls >= failing ? std::optional{EROFS} : std::nullopt;
+    });
+    try {
+      const log_storage cut_short{*disk, "d/log", options};
+    } catch (const io_error&) {
+      calls = failing + 1;
+    }
+    disk->on_call({});
+    disk->crash();
+    log_storage log{*disk, "d/log", options};
+    REQUIRE(contents(log, 0).last() == last);
+  }
+}
+
+TEST_CASE("needless damage: a missing segment makes no other damage worse") {
+  const log_with_snapshots sound;
+  const auto disk = sound.copy();
+  auto options = small_segments(log_with_snapshots::bytes_of_segment);
+  options.may_lose = true;
+  disk->remove(path(2));
+  SUBCASE("a bad record before it") {
+    flip_bit_at(*disk, path(1), sound.find(20).second);
+    log_with_snapshots::require_all_entries(*disk, false);
+  }
+  SUBCASE("a bad record that is needed") {
+    flip_bit_at(*disk, path(4), sound.find(95).second);
+    log_storage log{*disk, "d/log", options};
+    CHECK(contents(log, 0).last() == 94);
+    CHECK(log.report().lost);
+  }
+  SUBCASE("missing votes") {
+    disk->remove("d/log/votes");
+    CHECK(salvage_log(*disk, "d/log", owner).groups.at(g0).last() == log_index{100});
+  }
+}
+
+TEST_CASE("tools read the entries after a snapshot, although the log's start record lies after the damage") {
+  const log_with_snapshots sound;
+  const auto disk = sound.copy();
+  {
+    log_storage log{*disk, "d/log", small_segments(log_with_snapshots::bytes_of_segment)};
+    submit(log, {beginning(g0, 1, 60, 60)});
+    run_chores(log);
+  }
+  flip_bit_at(*disk, path(4), sound.find(95).second);
+  const auto read = salvage_log(*disk, "d/log", owner);
+  CHECK(read.report.lost.value().without_beginning.empty());
+  CHECK(read.groups.at(g0).start().before.index == log_index{60});
+  CHECK(read.groups.at(g0).last() == log_index{94});
 }
 
 TEST_CASE("an unreadable identity is damage, like one with a wrong checksum") {
