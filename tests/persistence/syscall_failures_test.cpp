@@ -41,6 +41,12 @@ public:
     for (int each = 0; each < run_length; ++each) {
       if (each % 80 == 0)
         start();
+      if (each % 80 == 0 && log_->report().skipped) { // It could not sync a segment that snapshots replace.
+        told_.allow_skipping();
+        REQUIRE(told_.objection(*log_) == "");
+        told_.take_up(*log_);
+        all.go_on(told_);
+      }
       all.next(*log_, told_);
       if (each % 100 == 60)
         read_back();
