@@ -129,6 +129,12 @@ void log_storage::sync_segments(const recovered_log& log) {
 /// Takes up a log that was read.
 void log_storage::adopt(recovered_log log) {
   cut_for_ = log.hint->says.cut_for;
+  // A crash may have come before the hint knew the last segment. It must know it before this start writes there.
+  if (auto says = log.hint->says; std::exchange(says.last_segment, log.end->segment.number) < log.end->segment.number)
+    with_reserve(files_, directory_, [&] {
+      hint_->note_twice(says);
+      hint_->sync();
+    });
   for (const auto& [number, salt] : log.salts)
     segments_[number] = std::make_shared<segment_in_use>(segment_in_use{salt});
   // A skipped segment stays in the hint until it retires. Before that, the new starts may not be durable.
