@@ -59,11 +59,12 @@ exit_code code_of(const judgement& result) {
 }
 
 /// Sentences on a new cluster that was made.
-void tell(const new_cluster& made, const std::vector<std::string>& not_given_up, const judgement& result) {
+void tell(const new_cluster& made, const std::vector<std::string>& not_given_up, const judgement& result,
+          bool accepts_loss) {
   std::string ids;
   for (const auto& [id, directory] : made.members) {
-    std::cout << "Node " << id.value() << " of the new cluster has "
-              << (result.is_complete() ? "all of it" : "what is left") << " in " << in_plain(directory) << ".\n";
+    std::cout << "Node " << id.value() << " of the new cluster has " << (accepts_loss ? "what is left" : "all of it")
+              << " in " << in_plain(directory) << ".\n";
     ids += (ids.empty() ? "" : ",") + std::to_string(id.value());
   }
   std::cout << "Start its nodes on these directories, with the members " << ids << " in --peers, and no others.\n";
@@ -113,7 +114,7 @@ exit_code make_new_cluster(file_system& files, const recover_settings& settings,
     if (next.name.empty())
       next.name = all[at].copy.cluster;
   }
-  tell(next, found_anew(files, next), result);
+  tell(next, found_anew(files, next), result, settings.accepts_loss);
   return exit_code::ok;
 }
 
