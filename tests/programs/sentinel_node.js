@@ -10,6 +10,10 @@ const library = process.argv[2];
 const nodes = process.argv.slice(3, 6).map((port) => ({ host: "127.0.0.1", port: Number(port) }));
 const password = process.argv[6];
 
+// The test reads standard output, where node-redis would log the errors that it recovers from.
+const report = console.log;
+console.log = console.error;
+
 async function connect() {
   if (library === "ioredis") {
     const Redis = require("ioredis");
@@ -20,7 +24,8 @@ async function connect() {
   return createSentinel({
     name: "mymaster",
     sentinelRootNodes: nodes,
-    nodeClientOptions: { password },
+    // Before version 6.2, it would dial a dead master for ever, and not ask the sentinels again.
+    nodeClientOptions: { password, socket: { reconnectStrategy: false } },
     sentinelClientOptions: { password },
   }).on("error", console.error).connect();
 }
@@ -30,14 +35,14 @@ async function main() {
   process.on("SIGTERM", () => (closing = true));
   const redis = await connect();
   let last = await redis.incr(library);
-  console.log("open");
+  report("open");
   while (!closing) {
     const count = await redis.incr(library);
     assert.ok(count > last, "an increment is lost");
     last = count;
     await pause(10);
   }
-  console.log(`counted to ${last}`);
+  report(`counted to ${last}`);
   process.exit(0);
 }
 

@@ -127,6 +127,26 @@ TEST_CASE("Sentinel: they do so with a password, too") {
   count_while_masters_are_killed(three);
 }
 
+// A follower names a dead leader until it notices the closed link. Here, `stale` names a dead address until it ends.
+TEST_CASE("Sentinel: node-redis asks again after a node has named a dead master") {
+  NEEDS_NPM_PACKAGES();
+  const peer_id only{1};
+  real_cluster stale{1, {"--announce-client", "127.0.0.1:" + std::to_string(testing::free_port())}};
+  stale.start_all();
+  static_cast<void>(stale.await_leader());
+  watched_cluster three;
+  const auto master = three.await_master();
+
+  running_program program{
+      node_program("node-redis"), stale, only, {three.port_of(master), three.port_of(three.other_than(master))}};
+  // It subscribes to events when it has accepted the master's address.
+  REQUIRE(comes_true([&] { return has(stale.call(only, {"CLIENT", "LIST"}).text, "cmd=psubscribe"); }));
+  stale.kill_all();
+  program.await_opening();
+  program.close();
+  program.await_success();
+}
+
 TEST_CASE("Sentinel: subscribers learn who follows a frozen leader, and a node that is alone sends its clients away") {
   watched_cluster three{{"--client-deadline", "1s"}};
   const auto first = three.await_master();
