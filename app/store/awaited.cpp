@@ -100,7 +100,7 @@ bool read_from(call& c, std::string_view key) {
   } else if (found == nullptr || found->what() != kv::kind::stream) {
     return false;
   }
-  return collect(of_one, stream_read_of(of_one), true);
+  return collect(of_one, stream_read_of(of_one, true), true);
 }
 
 } // namespace
@@ -164,7 +164,7 @@ bool serve_from(call& c, std::string_view key, std::vector<std::string>& undo) {
   if ((found == nullptr || found->what() != wanted) && !c.is(0, "xreadgroup"))
     return false;
   if (wanted == kv::kind::stream)
-    return collect(c, stream_read_of(c), true);
+    return collect(c, stream_read_of(c, true), true);
   return wanted == kv::kind::list ? serve_pop(c, list_pop_of(c), key, undo)
                                   : serve_pop(c, sorted_set_pop_of(c), key, undo);
 }

@@ -159,6 +159,7 @@ TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: more arguments are out of range") 
         == either("+OK", "-ERR The ID specified in XSETID is smaller than current max_deleted_entry_id"));
   has_log_time = true;
   CHECK(ask("BLPOP l 9223372036854775") == either("*2 l a", "-ERR timeout is out of range"));
+  CHECK(ask("XREAD BLOCK 9223372036854775807 STREAMS") == either("-ERR syntax error", "-ERR timeout is out of range"));
   CHECK(ask("WAIT 0 9223372036854775807") == either(":0", "-ERR timeout is out of range"));
   CHECK(ask("WAITAOF 0 0 9223372036854775807") == either("*2 :1 :0", "-ERR timeout is out of range"));
 }

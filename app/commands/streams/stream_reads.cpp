@@ -66,7 +66,7 @@ stream_read::source source_of(const call& c, const stream_read& wanted, std::str
 
 } // namespace
 
-stream_read stream_read_of(const call& c) {
+stream_read stream_read_of(const call& c, bool is_blocked) {
   stream_read wanted;
   const bool is_group = c.is(0, "xreadgroup");
   std::size_t first_key = 0;
@@ -74,6 +74,8 @@ stream_read stream_read_of(const call& c) {
     const auto more = c.size() - i - 1;
     if (c.is(i, "block") && more >= 1) {
       wanted.wait = timeout_at(c, ++i);
+      if (!is_blocked)
+        c.check_timeout(wanted.wait);
     } else if (c.is(i, "count") && more >= 1) {
       const auto count = c.integer(++i);
       wanted.count = count > 0 ? static_cast<std::uint64_t>(count) : std::numeric_limits<std::uint64_t>::max();
@@ -252,8 +254,7 @@ bool collect(call& c, const stream_read& wanted, bool has_waited) {
 }
 
 void xread(call& c) {
-  const auto wanted = stream_read_of(c);
-  c.check_timeout(wanted.wait);
+  const auto wanted = stream_read_of(c, false);
   if (collect(c, wanted))
     return;
   if (!wanted.wait || !c.wait(*wanted.wait))

@@ -32,7 +32,8 @@ struct stream_read {
 };
 
 /// Reads the arguments of either command. Throws `refused` if it cannot be carried out.
-[[nodiscard]] stream_read stream_read_of(const call& c);
+/// If its client `is_blocked` already, the timeout's range is not checked again.
+[[nodiscard]] stream_read stream_read_of(const call& c, bool is_blocked);
 
 /// Appends the reply, and notes what the consumer is given. Returns false if there is nothing to give.
 /// Throws `refused` if a key has come to stand for something else, or a group is gone.
