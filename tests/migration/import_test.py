@@ -653,6 +653,14 @@ class TwoMasters(Case):
         new.kill()
         importer.require_end(0)
 
+    def test_a_promoted_replica_that_goes_silent_leaves_a_way_on(self):
+        (old, new), [node] = self.pair(), self.cluster(1, level=3)
+        importer = follow(self, old, [node])
+        new("REPLICAOF", "NO", "ONE")
+        importer.wait_for_line(f"go on with --from {new.address}")
+        new.child.send_signal(signal.SIGSTOP)
+        importer.wait_for_line(f"if the host of {new.address} is off for good, restart the importer")
+
     def test_a_replica_that_refuses_info_counts_once_it_has_left(self):
         (old, new), [node] = self.pair(), self.cluster(1, level=3)
         new("ACL", "SETUSER", "default", "-info")

@@ -59,17 +59,18 @@ void source_replicas::ask(const endpoint& server, std::size_t masters, const ser
   auto connection = connection_to({server}, access, timeout);
   const auto reply = connection.try_once({{"INFO", "replication"}}, {deadline, deadline}).replies.front();
   last.failure.clear();
+  last.is_silent = false;
   if (auto status = status_in_info(reply.text)) {
     last.status = std::move(status);
     return;
   }
-  const bool is_silent = now() >= deadline;
-  if (is_silent ? connection.has_connected() : !reply.is_lost())
+  last.is_silent = now() >= deadline;
+  if (last.is_silent ? connection.has_connected() : !reply.is_lost())
     last.failure = in_plain(reply.text, 200);
-  else if (!is_silent)
+  else if (!last.is_silent)
     last.status.reset();
   // Most rounds skip the silent ones. Otherwise the source's pings would outrun every comparison of offsets.
-  const auto pause = is_silent ? 3 * timeout * static_cast<int>(known_.size() * masters) : duration{};
+  const auto pause = last.is_silent ? 3 * timeout * static_cast<int>(known_.size() * masters) : duration{};
   if (!std::exchange(last.next_try, now() + pause))
     notify("cannot ask the source's replica or former master " + in_plain(to_string(server), 300) + " ("
            + in_plain(reply.text, 200) + "); before you move the clients, check that it takes no writes");
@@ -92,7 +93,9 @@ std::string source_replicas::find_doubt(const std::set<std::string>& followed, c
     const bool is_listed = std::ranges::count(listed, each) > 0;
     if (last.status && !followed.contains(last.status->history))
       if (auto doubt = doubt_from(each, *last.status, is_listed, followed); !doubt.empty())
-        return doubt;
+        return last.is_silent
+            ? doubt + "; if the host of " + in_plain(to_string(each), 300) + " is off for good, restart the importer"
+            : doubt;
     if (!last.failure.empty() && !is_listed)
       return "has a former replica or master that cannot be asked (" + last.failure + "); let "
           + in_plain(to_string(each), 300) + " reply to INFO with the source's login, or stop it";

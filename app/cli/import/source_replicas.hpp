@@ -38,6 +38,7 @@ private:
     std::optional<source_status> status; ///< Its last reply, unless it has stopped since.
     std::string failure;                 ///< Why it has not replied, if it runs.
     std::optional<instant> next_try;     ///< Set once it could not be asked.
+    bool is_silent = false;              ///< The last question has timed out.
   };
 
   void ask(const endpoint& server, std::size_t masters, const server_access& access,
