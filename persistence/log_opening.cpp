@@ -27,10 +27,12 @@ bool has_segments(file_system& files, const std::string& directory) {
 
 /// Makes the directory before the members that need it.
 std::string made(file_system& files, std::string directory, bool must_exist) {
-  if (must_exist && (!files.exists(directory) || !has_segments(files, directory)))
+  if (must_exist && !files.exists(directory))
     throw storage_error{directory,
                         "missing, though this node has had a log: its votes and what it has acknowledged are gone. "
                         "Put back the directory itself, never an older copy"};
+  if (must_exist && !has_segments(files, directory))
+    throw storage_error{directory, "has no segment: what this node has acknowledged is missing. " + keep_the_directory};
   files.make_directories(directory);
   return directory;
 }

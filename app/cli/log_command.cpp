@@ -65,6 +65,8 @@ void print_table(const log_inspection& found) {
   const bool is_damaged = found.verdict == log_verdict::corrupt || found.verdict == log_verdict::suspect;
   if (is_damaged && std::ranges::all_of(found.problems, [](const auto& each) { return each.lsn.has_value(); }))
     std::cout << "remedy   copy the directory, and start the node: if the others are a quorum, they repair bad records\n";
+  else if (is_damaged)
+    std::cout << "remedy   copy the directory, and start the node: if it cannot run, it names the next step\n";
   for (const auto& each : found.losses)
     std::cout << "loss     group " << each.group.value() << ", loss " << each.number
               << ": what it lost is not repaired, and it cannot vote until a leader has repaired it\n";

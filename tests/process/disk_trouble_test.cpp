@@ -106,8 +106,30 @@ TEST_CASE("disk trouble: only a node whose cluster has a quorum without it is ad
     const auto refused = nodes.cluster.start(id, fault_patience);
     REQUIRE(refused);
     CHECK(has_logged(nodes, id, "troupe member replace") == (members == 3));
-    CHECK(has_logged(nodes, id, "troupe recover") == (members < 3));
+    CHECK(has_logged(nodes, id, "make a new cluster with troupe recover") == (members < 3));
   }
+}
+
+TEST_CASE("disk trouble: with two of three nodes unable to start, each step's advice leads to recover") {
+  real_cluster three{3, {"--client-deadline", "1s"}};
+  three.start_all();
+  static_cast<void>(three.await_level());
+  three.kill_all();
+  const std::map<peer_id, std::string> lost{{peer_id{1}, "/identity"}, {peer_id{2}, "/log/0000000000000001.log"}};
+  for (const auto& [id, file] : lost) {
+    const auto& directory = three.cluster.at(id).data_directory;
+    REQUIRE(std::filesystem::remove(directory + file));
+    CHECK(has(run_to_end({"log", "verify", directory}).out, "remedy   copy the directory, and start the node"));
+    REQUIRE(three.cluster.start(id, fault_patience));
+    CHECK_MESSAGE(has_logged(three, id, "see troupe recover --help"), three.log_tails());
+  }
+  CHECK_FALSE(has_logged(three, peer_id{1}, "Use an empty directory"));
+  CHECK(has_logged(three, peer_id{2}, "has no segment"));
+
+  three.start(peer_id{3});
+  const auto refused = run_to_end(
+      {"member", "replace", "1", "--at", to_string(three.cluster.at(peer_id{3}).client), "--timeout", "60s"});
+  CHECK_MESSAGE(has(refused.err, "see troupe recover"), refused.err);
 }
 
 } // namespace troupe

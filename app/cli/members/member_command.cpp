@@ -62,9 +62,15 @@ void print_members(const resp_reply& listed, peer_id leader, output_format forma
     std::cout << all.dump() << '\n';
 }
 
+/// Returns the server's error. Waiting does not mend a lost quorum, so CLUSTERDOWN gets a second remedy.
+std::string error_with_remedy(const std::string& error) {
+  return server_error(error)
+      + (error.starts_with("CLUSTERDOWN no leader") ? "; if a quorum is lost for good, see troupe recover --help" : "");
+}
+
 exit_code report_failure(const member_settings& settings, const endpoint& asked, const resp_reply& answer) {
   const auto at = to_string(asked) + ": ";
-  const auto text = server_error(answer.text);
+  const auto text = error_with_remedy(answer.text);
   if (answer.is_lost())
     return settings.action == "list"
         ? end_with(exit_code::unreachable, at + text)
@@ -175,7 +181,7 @@ exit_code run_member(const member_settings& settings) {
     await_promised_level(lags, [&] { status = client.choose(stays); });
   if (const auto* none = std::get_if<no_status>(&status); none != nullptr && !none->is_forbidden())
     return end_with(none->reached ? exit_code::failed : exit_code::unreachable,
-                    "not done: " + to_string(client.address()) + ": " + server_error(none->why)
+                    "not done: " + to_string(client.address()) + ": " + error_with_remedy(none->why)
                         + (none->reached || !client.has_connected() ? "" : "; --at takes a member's client address"));
   const auto* known = std::get_if<node_status>(&status);
   if (settings.action == "replace"

@@ -405,7 +405,7 @@ Move each to its machine, and start all.
 
 No node starts on the given directories any more, whatever its release; `recover` can still read them. Where one cannot be
 written, such as on a backup, it says so. Members that were not named are not stopped: a majority of those, started, is the
-old cluster.
+old cluster. The given directories are marked in their file `identity`, so never put an earlier one back.
 
 --to-backup FILE
 For a sharded cluster, in place of --to. Replays the best log of each group, and writes the newest copy of each
