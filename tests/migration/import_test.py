@@ -653,13 +653,18 @@ class TwoMasters(Case):
         new.kill()
         importer.require_end(0)
 
-    def test_a_promoted_replica_that_goes_silent_leaves_a_way_on(self):
+    def test_a_promoted_replica_whose_host_is_off_leaves_a_way_on(self):
         (old, new), [node] = self.pair(), self.cluster(1, level=3)
         importer = follow(self, old, [node])
         new("REPLICAOF", "NO", "ONE")
         importer.wait_for_line(f"go on with --from {new.address}")
         new.child.send_signal(signal.SIGSTOP)
-        importer.wait_for_line(f"if the host of {new.address} is off for good, restart the importer")
+        with self.assertRaises(TimeoutError):  # With its backlog full, it accepts nothing, like a host that is off.
+            for _ in range(1000):
+                socket.create_connection(("127.0.0.1", new.port), timeout=1).close()
+        importer.wait_for_line(f"if the host of {new.address} is off for good, writes that only it took are lost")
+        importer.kill()
+        start_import(self, old, [node], "--finish").require_end(0, "check that it takes no writes")
 
     def test_a_replica_that_refuses_info_counts_once_it_has_left(self):
         (old, new), [node] = self.pair(), self.cluster(1, level=3)

@@ -8,6 +8,16 @@
 
 namespace troupe::importing {
 
+namespace {
+
+/// A new run has no earlier reply of that server, and only warns of it.
+std::string way_past_dead_host(const endpoint& server) {
+  return "; if the host of " + in_plain(to_string(server), 300)
+      + " is off for good, writes that only it took are lost: restart the importer to accept that";
+}
+
+} // namespace
+
 void source_replicas::add(const std::vector<endpoint>& replicas) {
   constexpr std::ptrdiff_t most = 16;
   for (const auto& each : replicas)
@@ -93,9 +103,7 @@ std::string source_replicas::find_doubt(const std::set<std::string>& followed, c
     const bool is_listed = std::ranges::count(listed, each) > 0;
     if (last.status && !followed.contains(last.status->history))
       if (auto doubt = doubt_from(each, *last.status, is_listed, followed); !doubt.empty())
-        return last.is_silent
-            ? doubt + "; if the host of " + in_plain(to_string(each), 300) + " is off for good, restart the importer"
-            : doubt;
+        return last.is_silent && last.failure.empty() ? doubt + way_past_dead_host(each) : doubt;
     if (!last.failure.empty() && !is_listed)
       return "has a former replica or master that cannot be asked (" + last.failure + "); let "
           + in_plain(to_string(each), 300) + " reply to INFO with the source's login, or stop it";
