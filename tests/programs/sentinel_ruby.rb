@@ -19,7 +19,7 @@ until closing
     raise "an increment is lost" unless count > last
 
     last = count
-  rescue Redis::BaseConnectionError
+  rescue Redis::BaseConnectionError, Errno::ECONNRESET # Version 4 does not wrap a reset while it connects.
     errors += 1
   end
   sleep 0.01
