@@ -248,7 +248,8 @@ data_directory::data_directory(file_system& files, std::string path, std::string
   } else {
     const auto names = files_.list(path_);
     if (std::ranges::count(names, "identity.room") > 0) // A log alone may be of an unfinished restore.
-      throw storage_error{path_ + "/identity", "missing, though a node has run here. " + keep_the_directory};
+      throw storage_error{path_ + "/identity",
+                          "missing: a node has run here, but has no identity now. " + keep_the_directory};
     if (!is_unused(names))
       throw storage_error{path_,
                           "holds files, but no identity of a node. Use an empty directory; or, if this was a "

@@ -74,7 +74,7 @@ private:
   void look_at_log() {
     if (!files_.exists(log_) || segments_in(files_, log_).empty()) {
       if (has_log_)
-        throw storage_error{log_, "missing, though this node has had a log"};
+        throw storage_error{log_, "all segments are missing, though this node has had a log"};
       if (!files_.exists(log_))
         return;
     }

@@ -40,8 +40,12 @@ std::string with_remedy(const storage_error& fault, const node_settings& setting
   const auto noted = sound_identity(settings);
   const bool has_quorum =
       noted ? is_replaceable(noted->node, noted->members) : settings.peers.size() >= 3 || settings.ticket;
-  return fault.what() + (". This node needs a sound data directory. " + lost_disk_remedy(settings.id, has_quorum))
-      + (has_quorum ? ". If no quorum can start, keep all directories, and see troupe recover --help" : "");
+  auto remedy = lost_disk_remedy(settings.id, has_quorum);
+  if (has_quorum)
+    remedy += ". If no quorum can start, keep all directories, and see troupe recover --help";
+  else if (!noted) // The flags name only the founders.
+    remedy += ". But if the cluster has grown and still has a leader, see troupe member --help";
+  return fault.what() + (". This node needs a sound data directory. " + remedy);
 }
 
 void retry_while_disk_full(const node_settings& settings, stop_signals& signals,
