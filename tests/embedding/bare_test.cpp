@@ -204,6 +204,8 @@ TEST_CASE("a group of a shared disk has one peer at a time, and the next finds a
   for (int i = 0; i < 3; ++i)
     accepted += world.start(peer, "written").is_leader;
   REQUIRE(accepted == 3);
+  // A leader writes at the end of its turn. This round trip keeps the stop out of the last command's turn.
+  REQUIRE(world.state(peer).last == log_index{3});
   caf::anon_send(peer, stop_peer{}); // With its writes still waiting for the disk.
   world.await_end(peer);
   auto next = make(world.system, parts());
