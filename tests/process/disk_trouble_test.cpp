@@ -107,6 +107,7 @@ TEST_CASE("disk trouble: only a node whose cluster has a quorum without it is ad
     REQUIRE(refused);
     CHECK(has_logged(nodes, id, "troupe member replace") == (members == 3));
     CHECK(has_logged(nodes, id, "make a new cluster with troupe recover") == (members < 3));
+    CHECK_FALSE(has_logged(nodes, id, "if the cluster has grown"));
 
     std::filesystem::remove(nodes.cluster.at(id).data_directory + "/identity");
     REQUIRE(nodes.cluster.start(id, fault_patience));
