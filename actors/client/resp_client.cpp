@@ -1,5 +1,7 @@
 #include "actors/client/resp_client.hpp"
 
+#include "messages/phrases.hpp"
+
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -73,7 +75,7 @@ bool resp_client::wait_for(short events, instant deadline) {
       return true;
     if (ready < 0 && errno == EINTR)
       continue;
-    lose(ready == 0 ? "no answer in time" : std::strerror(errno));
+    lose(ready == 0 ? phrases::timed_out : std::strerror(errno));
     return false;
   }
 }
@@ -140,7 +142,7 @@ bool resp_client::take_in(std::string_view bytes) {
   if (!tls_ || tls_->trouble().empty())
     return true;
   static_cast<void>(::send(socket_, records_.data(), records_.size(), MSG_NOSIGNAL)); // The server's log says why.
-  lose("TLS: " + tls_->trouble());
+  lose(phrases::tls_failed + tls_->trouble());
   return false;
 }
 

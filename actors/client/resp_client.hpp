@@ -6,6 +6,7 @@
 #include "actors/client/resp_reply_reader.hpp"
 #include "actors/link/endpoint.hpp"
 #include "actors/tls/session.hpp"
+#include "messages/phrases.hpp"
 #include "troupe/types.hpp"
 
 #include <string>
@@ -38,7 +39,7 @@ public:
   [[nodiscard]] const std::string& trouble() const { return trouble_; }
 
   /// Whether that is because TLS has refused one of the ends: to try again is of no use.
-  [[nodiscard]] bool has_tls_failed() const { return trouble_.starts_with("TLS: "); }
+  [[nodiscard]] bool has_tls_failed() const { return trouble_.starts_with(phrases::tls_failed); }
 
   /// Says one command and waits for its answer.
   [[nodiscard]] resp_reply call(const std::vector<std::string>& words, duration timeout);

@@ -1,5 +1,7 @@
 #include "actors/client/retries.hpp"
 
+#include "messages/phrases.hpp"
+
 #include <algorithm>
 
 namespace troupe {
@@ -12,7 +14,7 @@ try_outcome outcome_of(const resp_reply& reply) {
   for (const auto* code : {"CLUSTERDOWN", "BUSY", "LOADING", "MASTERDOWN", "TRYAGAIN"})
     if (reply.is_error(code))
       return try_outcome::refused;
-  return reply.text == "ERR max number of clients reached" ? try_outcome::refused : try_outcome::replied;
+  return reply.text == phrases::too_many_clients ? try_outcome::refused : try_outcome::replied;
 }
 
 retries::deadlines retries::begin_try(instant now) {

@@ -1,5 +1,6 @@
 #include "actors/founding/founding.hpp"
 
+#include "messages/phrases.hpp"
 #include "messages/shard_map.hpp"
 #include "troupe/assert.hpp"
 
@@ -258,10 +259,9 @@ std::string founding::lost_disk() const {
       });
   const bool was_never_served = all_answer && count < members_.size() / 2 + 1;
   return what
-      + (was_never_served
-             ? ". Nothing was ever served: stop all nodes, empty all their data directories, and start them"
-               " again"
-             : ": put back the disk it had");
+      + (was_never_served ? std::string{". "} + phrases::never_served
+                 + ": stop all nodes, empty all their data directories, and start them again"
+                          : ": put back the disk it had");
 }
 
 } // namespace troupe

@@ -1,6 +1,7 @@
 #include "actors/members/change.hpp"
 
 #include "actors/peer/quorum.hpp"
+#include "messages/phrases.hpp"
 #include "messages/wire.hpp"
 
 #include <algorithm>
@@ -85,10 +86,12 @@ change_step plan_invitation(membership changed, const change_request& request, c
 change_step plan_join(membership changed, const change_request& request) {
   const auto* one = changed.find(request.id);
   if (one == nullptr || one->ticket_hash.empty() || one->ticket_hash != request.ticket_hash)
-    return refused_step("this node knows no such ticket: it is another cluster's, or a newer one has replaced it");
+    return refused_step(std::string{"this node knows "} + phrases::unknown_ticket
+                        + ": it is another cluster's, or a newer one has replaced it");
   if (!one->is_invited())
-    return one->disk == request.disk ? done_step(changed)
-                                     : refused_step("the ticket is used: it lets one disk join, once");
+    return one->disk == request.disk
+        ? done_step(changed)
+        : refused_step(std::string{phrases::used_ticket} + ": it lets one disk join, once");
   if (request.what == goal::check_ticket)
     return done_step(changed);
   const auto has_disk = [&](const auto& each) { return each.second.disk == request.disk; };

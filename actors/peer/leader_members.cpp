@@ -1,6 +1,7 @@
 // How a leader changes the members (paper §6).
 #include "actors/peer/leader.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/phrases.hpp"
 #include "messages/text.hpp"
 
 namespace troupe::role {
@@ -30,7 +31,7 @@ std::string leader::why_not_now(const change_request& request) const {
     if (one.is_invited())
       return node_name(id) + " is invited, and has not joined yet";
     if (id != peer_.self && (!is_caught_up(id) || followers_.at(id).match < request.index))
-      return node_name(id) + " is not connected, has no room, or has not caught up"
+      return node_name(id) + phrases::not_connected + ", has no room, or has not caught up"
           + (followers_.at(id).match < peer_.commit
                  ? ": it has " + text(followers_.at(id).match) + " of " + text(peer_.commit) + " entries"
                  : "");
@@ -57,7 +58,7 @@ change_step leader::change_members(const change_request& request) {
   if (const auto why = why_too_old(present, peer_.history.linked().too_old, request); !why.empty())
     return {kind::refused, why};
   if (request.what == change_request::kind::promote && !is_caught_up(request.id))
-    return {kind::later, node_name(request.id) + " is not connected, has no room, or has not caught up"};
+    return {kind::later, node_name(request.id) + phrases::not_connected + ", has no room, or has not caught up"};
   if (TROUPE_MUTANT(changes_voters_early) && peer_.commit <= before_term_ && step.members.is_joint()) {
     --step.members.version;
     step.members = leave_joint(step.members);

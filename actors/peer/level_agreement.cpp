@@ -3,6 +3,7 @@
 #include "actors/members/change.hpp"
 #include "messages/features.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/phrases.hpp"
 
 #include <algorithm>
 
@@ -72,7 +73,8 @@ level_agreement::output level_agreement::decide(const level_state& before, const
   std::erase_if(requests_, [&](const auto& each) {
     auto outcome = outcome_of(each, peer, now);
     if (outcome && !outcome->is_in_force && covers(promising_, each.level)) {
-      outcome->why_not += "; the way back is closed, and the level rises by itself once that is mended";
+      outcome->why_not +=
+          std::string{"; "} + phrases::way_back_closed + ", and the level rises by itself once that is mended";
       // A restart forgets the promises of members that are down.
       const bool may_have_promised =
           covers(promised_at_start_, each.level) && !reports_.contains(outcome->prevented_by);

@@ -3,6 +3,7 @@
 #include "actors/peer/append.hpp"
 #include "actors/peer/vote.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/phrases.hpp"
 #include "troupe/assert.hpp"
 
 namespace troupe {
@@ -158,7 +159,7 @@ std::string_view raft::grant_vote(const request_vote& request) {
   if (!peer_.history.hears(from) || !may_be_voter)
     return "the candidate is no voter";
   if (is_loyal && !request.transfer && !TROUPE_MUTANT(no_pre_vote))
-    return "it believes that a current leader exists (§6)";
+    return phrases::leader_exists;
   if (peer_.promise.binds(peer_.now) && !request.transfer
       && !(TROUPE_MUTANT(dead_leader_ends_promise) && peer_.watch.is_dead(peer_.now)))
     return "it has promised a read lease";

@@ -1,5 +1,7 @@
 #include "app/cli/node_status.hpp"
 
+#include "messages/phrases.hpp"
+
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -90,7 +92,7 @@ std::string status_table_text(const node_status& status) {
       : ": node " + std::to_string(status.not_upgraded.value()) + " is not upgraded, or sends no reports";
   std::ostringstream out;
   out << "node      " << status.id.value() << '\n'
-      << "version   " << (status.version.empty() ? "0.2 or older" : status.version) << '\n'
+      << "version   " << (status.version.empty() ? phrases::unreported_release : status.version) << '\n'
       << "role      " << status.role << '\n'
       << "term      " << status.term.value() << '\n'
       << "leader    " << (status.leader == nobody ? "none" : std::to_string(status.leader.value())) << '\n'

@@ -3,6 +3,7 @@
 #include "app/cli/node_status.hpp"
 #include "app/cli/real_time.hpp"
 #include "app/http/messages.hpp"
+#include "messages/phrases.hpp"
 
 #include <openssl/evp.h>
 
@@ -59,7 +60,7 @@ std::optional<resp_reply> call_over_http(const endpoint& at, const server_access
   if (command.back() == "STATUS")
     return resp_reply{kind::bulk, line};
   return status->leader != nobody ? resp_reply{kind::status, "OK"}
-                                  : resp_reply{kind::error, "ERR not done: no leader is known"};
+                                  : resp_reply{kind::error, std::string{phrases::not_done} + "no leader is known"};
 }
 
 } // namespace troupe

@@ -2,6 +2,7 @@
 
 #include "app/cli/real_time.hpp"
 #include "app/cli/status_over_http.hpp"
+#include "messages/phrases.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -84,7 +85,7 @@ std::variant<node_status, no_status> tool_client::choose(const std::function<boo
     } else if (most_useful == usefulness::silent) {
       failures += (i == 0 ? "" : "; " + to_string(tried.from) + ": ") + reply.text;
       is_login_slow |=
-          !access_.login().empty() && tried.outcome == try_outcome::unreachable && reply.text == "no answer in time";
+          !access_.login().empty() && tried.outcome == try_outcome::unreachable && reply.text == phrases::timed_out;
     }
   }
   nodes_.move_to(chosen);

@@ -3,6 +3,7 @@
 #include "app/cli/cluster_table.hpp"
 #include "app/cli/tool_client.hpp"
 #include "app/health/version.hpp"
+#include "messages/phrases.hpp"
 
 #include <cstring>
 #include <iostream>
@@ -38,7 +39,7 @@ exit_code run_upgrade(const upgrade_settings& settings) {
                 server_error(reply.text) + "; the level may rise, and it is safe to give the command again");
   if (reply.text.starts_with("ERR unknown"))
     return fail(exit_code::failed, older);
-  if (reply.text.find("the way back is closed") != std::string::npos)
+  if (reply.text.find(phrases::way_back_closed) != std::string::npos)
     return fail(exit_code::unknown, server_error(reply.text));
   if (reply.what != resp_reply::kind::integer)
     return fail(reply.is_error("CLUSTERDOWN") ? exit_code::no_leader : exit_code::failed, server_error(reply.text));

@@ -2,6 +2,7 @@
 
 #include "actors/members/change.hpp"
 #include "messages/features.hpp"
+#include "messages/phrases.hpp"
 
 #include <algorithm>
 
@@ -31,7 +32,7 @@ private:
 dispatch_result await_level(const connection_call& c, feature_level level) {
   auto& connection = c.connection;
   if (const auto& refused = connection.prepared.level_refused)
-    return c.abort("ERR not done: " + refused->why_not);
+    return c.abort(phrases::not_done + refused->why_not);
   if (!connection.node.has_peer)
     return c.abort(refusal_text(refusal::stopped, true));
   connection.actions.emplace_back(client_action::raise_level{level});
@@ -61,7 +62,7 @@ dispatch_result require_level(const connection_call& c, feature_level level) {
   if (!has_feature(level, feature::level_entries))
     return c.abort(level_error(c.row));
   if (level > std::max(highest_unasked_level, c.connection.node.promised))
-    return c.abort("ERR not done: this command needs feature level " + std::to_string(level)
+    return c.abort(std::string{phrases::not_done} + "this command needs feature level " + std::to_string(level)
                    + "; upgrade every member, and run troupe upgrade finish");
   if (const auto& refused = c.connection.prepared.level_refused; refused && refused->may_lag)
     return c.abort(

@@ -3,6 +3,7 @@
 #include "app/connection/connection_call.hpp"
 #include "app/connection/node_execution.hpp"
 #include "app/health/shard_status.hpp"
+#include "messages/phrases.hpp"
 
 #include <algorithm>
 #include <array>
@@ -16,7 +17,7 @@ namespace {
 /// unknown:`.
 std::string member_reply(const change_result& result) {
   if (result.what == change_result::kind::not_done)
-    return error_reply("ERR not done: " + result.why);
+    return error_reply(phrases::not_done + result.why);
   if (result.what == change_result::kind::unknown)
     return error_reply("UNCERTAIN unknown: " + result.why + "; it is safe to send the command again");
   std::string text;
@@ -159,8 +160,8 @@ std::string why_no_handover(const peer_state& of, peer_id to) {
       continue;
     if (each.connected && each.has_say)
       return {};
-    causes +=
-        node_name(each.id) + (each.connected ? " cannot lead until its log is repaired; " : " is not connected; ");
+    causes += node_name(each.id) + (each.connected ? " cannot lead until its log is repaired" : phrases::not_connected)
+        + "; ";
   }
   return "ERR " + causes + "nothing was done";
 }
@@ -177,7 +178,7 @@ dispatch_result transfer_groups(connection_call& c) {
   if (!shards)
     return reply_at_once(c, not_done("this cluster is not sharded, so it has one leader; name no group or node"));
   if (!shards->view)
-    return reply_at_once(c, not_done("this node is starting; try again in a moment"));
+    return reply_at_once(c, not_done(std::string{"this node is starting"} + phrases::try_again + " in a moment"));
   const auto group = is_of_node ? no_group : group_id{static_cast<std::uint32_t>(number)};
   const sharding::transfer_order order{group, is_of_node ? peer_id{number} : shards->view->leader_of(group), to};
   if (auto why = why_no_transfer(*shards->view, order); !why.empty())

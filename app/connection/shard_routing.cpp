@@ -1,10 +1,12 @@
 #include "app/connection/shard_routing.hpp"
 
 #include "app/commands/slot_rules.hpp"
+#include "app/connection/refusals.hpp"
 #include "app/connection/shard_sweep.hpp"
 #include "app/scripts/lua/interpreter.hpp"
 #include "messages/features.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/phrases.hpp"
 
 namespace troupe::resp {
 
@@ -86,7 +88,7 @@ public:
   output step(const event& what, connection_state& connection) override {
     if (const auto* answer = std::get_if<answered>(&what)) {
       const bool is_repeat =
-          connection.client.who.origin.is_cluster_client && answer->reply == "-ERR Library not found\r\n";
+          connection.client.who.origin.is_cluster_client && answer->reply == error_reply(phrases::unknown_library);
       reply_ = is_repeat ? reply::ok : answer->reply;
       leases_end_ = connection.node.now
           + (reply_.starts_with('-') || !connection.node.shards || TROUPE_MUTANT(acknowledges_functions_early)

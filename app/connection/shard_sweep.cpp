@@ -14,6 +14,8 @@ namespace troupe::resp {
 
 namespace {
 
+constexpr auto partly_flushed = "UNCERTAIN some shards may be flushed, and others not; send the command again";
+
 /// A cursor has 8 bits for its shard, and the top bits of a key's hash below: a prefix, or these in release 0.3.
 constexpr int long_cursor_hash_bits = 56;
 
@@ -56,7 +58,7 @@ public:
     may_have_written_ = may_have_written_
         || (row_.is_write() && (!answer->reply.starts_with('-') || answer->refused == refusal::uncertain));
     if (answer->refused && row_.name.starts_with("flush"))
-      fail(error_reply("UNCERTAIN some shards may be flushed, and others not; send the command again"));
+      fail(error_reply(partly_flushed));
     else if (answer->reply.starts_with('-'))
       fail(std::string{answer->reply});
     else if (error_.empty())
@@ -64,7 +66,7 @@ public:
     submit_next(connection);
     if (under_way_ > 0)
       return {};
-    if (!error_.empty() && may_have_written_ && !error_.starts_with("-UNCERTAIN some"))
+    if (!error_.empty() && may_have_written_ && error_ != error_reply(partly_flushed))
       error_ = error_reply("UNCERTAIN some of the keys may be deleted, and others not; send the command again");
     return {.is_done = true, .reply = error_.empty() ? whole() : error_};
   }

@@ -1,6 +1,7 @@
 #include "app/health/health_monitor.hpp"
 
 #include "actors/peer/member_clocks.hpp"
+#include "messages/phrases.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -157,7 +158,7 @@ std::shared_ptr<const health_records> health_monitor::records(instant now) const
     if (one.report)
       record.release = one.report->release;
     else if (one.inbound && one.inbound->is_of_old_release)
-      record.release = "0.2 or older";
+      record.release = phrases::unreported_release;
     for (const auto& [event, at] : one.events)
       record.events.emplace_back(at, event.second);
     record.silent_for = one.outbound.silent_for;

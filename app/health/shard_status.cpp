@@ -4,6 +4,7 @@
 #include "actors/shards/map/repair_entries.hpp"
 #include "app/health/group_health.hpp"
 #include "app/health/placement_status.hpp"
+#include "messages/phrases.hpp"
 #include "messages/text.hpp"
 
 #include <nlohmann/json.hpp>
@@ -181,7 +182,7 @@ std::string why_groups_lag(const sharding::shard_view* view, const membership& r
     return "the groups of the shards are not founded yet";
   for (const auto& [id, member] : roster.members)
     if (!member.is_invited() && !view->connected.contains(id))
-      return "node " + troupe::text(id) + " is not connected";
+      return "node " + troupe::text(id) + phrases::not_connected;
   for (const auto& [id, group] : view->map->groups) {
     if (!view->map->is_in_use(id))
       continue;
@@ -213,7 +214,7 @@ std::string why_no_transfer(const sharding::shard_view& view, const sharding::tr
     return "there is no " + name + "; see troupe shard status";
   if (!view.connected.contains(order.from))
     return order.group != no_group ? name + " has no leader; see troupe status"
-                                   : "node " + troupe::text(order.from) + " is not connected";
+                                   : "node " + troupe::text(order.from) + phrases::not_connected;
   if (order.to != nobody) {
     const auto heir = "node " + troupe::text(order.to);
     if (!view.health.contains({order.group, order.to}))

@@ -85,9 +85,7 @@ read_value read_share(const parameter& of, std::string_view given) {
   if (given.ends_with('%'))
     if (const auto percent = strict_integer(given.substr(0, given.size() - 1)); percent && *percent >= 0)
       return {std::string{given}, {}};
-  auto size = read_size(of, given);
-  return size.wrong == "argument must be a memory value" ? bad_value("argument must be a memory or percent value")
-                                                         : size;
+  return size_of(given) ? read_size(of, given) : bad_value("argument must be a memory or percent value");
 }
 
 read_value read_choice(const parameter& of, std::string_view given) {

@@ -6,6 +6,7 @@
 #include "app/node/spare_memory.hpp"
 #include "app/server/socket_actor.hpp"
 #include "app/server/unix_socket.hpp"
+#include "messages/phrases.hpp"
 
 #include <netinet/in.h>
 #include <sys/ioctl.h>
@@ -129,7 +130,7 @@ private:
     if (!full)
       return;
     ++server_.node().traffic.refused_connections;
-    run(event::dismiss{last_client_, "ERR max number of clients reached"});
+    run(event::dismiss{last_client_, phrases::too_many_clients});
   }
 
   /// A thread closes its sockets later than the gateway forgets them. They must not take the descriptors of the log.

@@ -2,6 +2,7 @@
 
 #include "messages/machine_visit.hpp"
 #include "messages/monitor_commands.hpp"
+#include "messages/phrases.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
 #include "troupe/replicated_machine.hpp"
@@ -144,7 +145,7 @@ std::string_view operation_ledger::is_answered(operation_id id, std::string_view
              {id, floor.by});
   } else {
     if (position < floor.seen)
-      broken(who + " is stale: it sees the first " + place_text(position)
+      broken(who + phrases::is_stale + "it sees the first " + place_text(position)
                  + " commands of the history, and an answer that sees " + place_text(floor.seen)
                  + " had come before it was asked",
              {id, floor.by});

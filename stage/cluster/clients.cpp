@@ -1,6 +1,7 @@
 #include "stage/cluster/clients.hpp"
 
 #include "actors/port/port.hpp"
+#include "messages/phrases.hpp"
 #include "messages/single_entry.hpp"
 #include "stage/cluster/node_workload.hpp"
 #include "stage/cluster/ports.hpp"
@@ -170,7 +171,8 @@ void stage_clients::hear_answer(std::uint64_t number, std::uint32_t offset, cons
     const auto answer = around_.ledger.is_answered(id, answers.at(i), around_.runtime.now());
     around_.note(
         trace_event::kind::tells, batch.at,
-        [&] { return "answers " + std::to_string(id.value()) + ": " + one_line(around_.asked.in_words(answer)); }, id);
+        [&] { return phrases::answers + std::to_string(id.value()) + ": " + one_line(around_.asked.in_words(answer)); },
+        id);
     around_.spread_answer(id, answer);
     if (const auto parts = operation_ledger::parts_of(answers.at(i)); parts && around_.on_answered)
       around_.on_answered(batch.direct(id), parts->first);

@@ -1,6 +1,7 @@
 #include "stage/cluster/founding_play.hpp"
 
 #include "actors/founding/founding.hpp"
+#include "messages/phrases.hpp"
 #include "persistence/data_directory.hpp"
 #include "stage/disk/simulated_disk.hpp"
 #include "troupe/dice.hpp"
@@ -323,7 +324,7 @@ private:
     for (auto& one : machines_)
       if (one.core && one.core->waits_for().empty())
         throw promise_broken{"node " + std::to_string(one.id.value()) + " does not say what it waits for"};
-      else if (one.core && one.core->waits_for().find("Nothing was ever served") != std::string::npos)
+      else if (one.core && one.core->waits_for().find(phrases::never_served) != std::string::npos)
         believe_nothing_was_served();
     if (!has_cause())
       throw promise_broken{"all is mended, and the cluster is not founded: " + why_not()};

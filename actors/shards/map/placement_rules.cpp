@@ -1,5 +1,6 @@
 #include "actors/shards/map/placement_rules.hpp"
 
+#include "messages/phrases.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -8,12 +9,12 @@ namespace troupe::sharding {
 
 namespace {
 
-std::string_view trouble_and_remedy(replica_health health) {
+std::string trouble_and_remedy(replica_health health) {
   switch (health) {
   case replica_health::not_connected: return "is not connected; start it, or see troupe shard repair --help";
   case replica_health::damaged: return "has a damaged log; start the group's nodes, or see troupe recover --help";
   case replica_health::disk_full: return "has a full disk; free some space there";
-  default: return "has not caught up; try again in a few seconds, and see troupe status";
+  default: return std::string{"has not caught up"} + phrases::try_again + " in a few seconds, and see troupe status";
   }
 }
 

@@ -3,6 +3,7 @@
 #include "actors/peer/quorum.hpp"
 #include "messages/features.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/phrases.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -71,8 +72,8 @@ std::string why_not_lost(const std::vector<group_member>& lost, const repair_fac
     ++remaining;
     for (const auto& each : lost)
       if (report->senders.contains(each.id))
-        return "node " + text(each.id) + " is not lost: node " + text(id)
-            + " is connected to it; try again in a few seconds, or repair the network";
+        return "node " + text(each.id) + " is not lost: node " + text(id) + " is connected to it" + phrases::try_again
+            + " in a few seconds, or repair the network";
   }
   if (remaining < facts.map.replicas)
     return "each shard needs " + text(facts.map.replicas) + " nodes, and only " + text(remaining)
@@ -84,14 +85,14 @@ std::string loss_in_words(const give_up_command& command, const std::vector<grou
   std::string words;
   for (const auto& [id, repair] : command.groups) {
     const auto shards = text(std::ranges::count(map.owners, id)) + " shards (" + ranges_owned_by(map, id) + ')';
-    words += "group " + text(id) + " has lost its majority, and ";
+    words += (words.empty() ? "group " : " group ") + text(id) + " has lost its majority, and ";
     words += repair.survivor != nobody ? "its " + shards + " would go on from the copy of node " + text(repair.survivor)
-            + ": acknowledged writes that had not reached that node would be lost. "
-                                       : "no copy is connected: all data in its " + shards + " would be lost. ";
+            + ": acknowledged writes that had not reached that node would be lost."
+                                       : "no copy is connected: all data in its " + shards + " would be lost.";
   }
   if (!lost.empty())
-    words += "The repair removes " + named_nodes(lost) + " from the cluster for good. ";
-  return words + "If the missing disks can come back, start their nodes instead. Otherwise add --accept-loss";
+    words += " The repair removes " + named_nodes(lost) + " from the cluster for good.";
+  return words + phrases::if_disks_return + " can come back, start their nodes instead. Otherwise add --accept-loss";
 }
 
 } // namespace
@@ -129,8 +130,9 @@ std::variant<give_up_command, std::string> plan_repair(group_id group, bool acce
   // A node that has lost its power counts as connected for a few seconds.
   if (has_majority(group, asked))
     return name + " still has its majority, "
-        + (connected_leader(group, asked, facts) != nobody ? "so it needs no repair; see troupe status"
-                                                           : "but no leader; try again, and see troupe status");
+        + (connected_leader(group, asked, facts) != nobody
+               ? "so it needs no repair; see troupe status"
+               : std::string{"but no leader"} + phrases::try_again + ", and see troupe status");
   if (!has_or_gets_shards(group, map))
     return name + " holds no shards, so it needs no repair";
   if (!has_feature(facts.level, feature::unsafe_recovery))
@@ -149,10 +151,11 @@ std::variant<give_up_command, std::string> plan_repair(group_id group, bool acce
     if (id != group && !(falls_with_them && has_or_gets_shards(id, map)))
       continue;
     if (const auto leader = connected_leader(id, census, facts); leader != nobody)
-      return "node " + text(leader) + " still leads group " + text(id) + "; try again, and see troupe status";
+      return "node " + text(leader) + " still leads group " + text(id) + phrases::try_again + ", and see troupe status";
     const auto survivor = choose_survivor(id, census, facts);
     if (!survivor)
-      return "a member of group " + text(id) + " has not opened its replica yet; try again, and see troupe status";
+      return "a member of group " + text(id) + " has not opened its replica yet" + phrases::try_again
+          + ", and see troupe status";
     command.groups[id] = {*survivor,
                           TROUPE_MUTANT(recovery_without_fencing) ? std::vector<group_member>{} : census.silent};
     if (census.connected.size() == each.members.size())
@@ -163,7 +166,7 @@ std::variant<give_up_command, std::string> plan_repair(group_id group, bool acce
   for (const auto& each : lost)
     if (!facts.is_silent_for(each.id, least_silence))
       return "node " + text(each.id) + " counts as lost only after " + std::to_string(least_silence.count())
-          + " seconds of silence, since it may be restarting; try again then";
+          + " seconds of silence, since it may be restarting" + phrases::try_again + " then";
   return command;
 }
 

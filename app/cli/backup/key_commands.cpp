@@ -1,5 +1,6 @@
 #include "app/cli/backup/key_commands.hpp"
 
+#include "app/cli/backup/file_advice.hpp"
 #include "app/commands/rdb/merge.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/stream.hpp"
@@ -45,8 +46,8 @@ void walk_strings(const kv::record& value, F see) {
 
 [[noreturn]] void refuse_size(const rdb_key& key, std::string_view what, std::size_t bytes, std::size_t limit) {
   throw unreadable{key.in_words() + " has " + std::string{what} + " of " + std::to_string(bytes)
-                   + " bytes, and Troupe holds at most " + std::to_string(limit >> 20)
-                   + " MiB; split or delete it in a spare copy of the source, save again, and restore that file"};
+                   + " bytes, and Troupe holds at most " + std::to_string(limit >> 20) + " MiB; split or delete it"
+                   + file_advice::in_spare_copy};
 }
 
 /// Each part's live bytes count the key and the roots of its rows again. Those take at most so much.
@@ -128,8 +129,7 @@ std::size_t key_commands::target::command_bytes() const {
 key_commands::outcome key_commands::make(rdb_reader& from, const rdb_key& key, const sender& send) {
   if (key.database >= kv::databases::count)
     throw unreadable{"it has keys in database " + std::to_string(key.database) + ", and a cluster has 0 to "
-                     + std::to_string(kv::databases::count - 1)
-                     + "; move them in the source (SWAPDB, MOVE), save again, and restore that file"};
+                     + std::to_string(kv::databases::count - 1) + "; move them" + file_advice::in_source};
   if (key.name.size() > kv::max_answer_bytes)
     refuse_size(key, "a name", key.name.size(), kv::max_answer_bytes);
   if (key.name.size() > node_.argument_bytes)

@@ -1,9 +1,11 @@
 #include "app/cli/backup/rdb_reader.hpp"
 
+#include "app/cli/backup/file_advice.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/commands/call.hpp"
 #include "app/kv/cluster_settings.hpp"
 #include "app/protocol/integer.hpp"
+#include "messages/phrases.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -92,7 +94,7 @@ std::string why_unknown(std::uint8_t how, bool is_valkey) {
 }
 
 std::string cause_of(const commands::refused& why) {
-  return why.text.starts_with("ERR Bad") ? "is cut short or damaged; take another copy" : why.text;
+  return why.text == phrases::bad_dump ? "is cut short or damaged; take another copy" : why.text;
 }
 
 } // namespace
@@ -198,10 +200,9 @@ void rdb_reader::read_mark(rdb_mark mark, reader& from) {
   case rdb_mark::module_data: pass_over_module_data(from); break;
   case rdb_mark::key_metadata:
     refuse(file_.starts_with(valkey_magic)
-               ? "it was saved during a slot migration; save again when that has ended, and restore that file"
-               : "a key has metadata of a module, which Troupe does not have; delete such keys in a spare copy of the "
-                 "source, save again, "
-                 "and restore that file");
+               ? file_advice::slot_migration
+               : std::string{"a key has metadata of a module, which Troupe does not have; delete such keys"}
+                   + file_advice::in_spare_copy);
   case rdb_mark::end: break;
   }
 }
@@ -228,7 +229,7 @@ void rdb_reader::read_remark(reader& from) {
 
 void rdb_reader::check_form() const {
   if (const auto why = why_unknown(form_, file_.starts_with(valkey_magic)); !why.empty())
-    refuse(key_.in_words() + ' ' + why + " in a spare copy of the source, save again, and restore that file");
+    refuse(key_.in_words() + ' ' + why + file_advice::in_spare_copy);
 }
 
 /// Redis before 2.6 wrote none.

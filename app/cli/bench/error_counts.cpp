@@ -1,6 +1,7 @@
 #include "app/cli/bench/error_counts.hpp"
 
 #include "app/cli/options/shown.hpp"
+#include "messages/phrases.hpp"
 
 #include <algorithm>
 #include <array>
@@ -34,7 +35,7 @@ constexpr std::array remedies{
     remedy{"OOM", "; the server's memory is full: give fewer --keys or a smaller --value-size"},
     remedy{"BUSY", "; the server is at a bound of its own: give fewer --clients, a smaller --pipeline or --value-size"},
     remedy{"leader was lost", "; another node may lead by now: try again"},
-    remedy{"no answer in time", "; give a longer --timeout, fewer --clients or a smaller --value-size"},
+    remedy{phrases::timed_out, "; give a longer --timeout, fewer --clients or a smaller --value-size"},
     remedy{"CLUSTERDOWN", "; the node knows no leader: look at the nodes with `troupe status`"},
     remedy{"LOADING", "; the server is still reading its data: try again later"},
     remedy{"NOPERM", "; give a --user who may PING, and GET and SET troupe-bench:*"},

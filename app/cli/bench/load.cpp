@@ -1,5 +1,7 @@
 #include "app/cli/bench/load.hpp"
 
+#include "messages/phrases.hpp"
+
 #include <algorithm>
 
 namespace troupe::bench {
@@ -47,7 +49,7 @@ std::string load::connect() {
       begin_connecting(clients_[begun]);
     const auto now = clock_now();
     if (now >= deadline)
-      return "no answer in time";
+      return phrases::timed_out;
     take_events(now, deadline, false);
   }
   return trouble_;
@@ -243,7 +245,7 @@ void load::hand_out_due(instant now) {
 void load::give_up_waiting() {
   for (auto& each : clients_)
     if (each.waiting.count() > 0)
-      lose(each, "no answer in time");
+      lose(each, phrases::timed_out);
 }
 
 measurement load::run(const task& what, const watcher& goes_on) {

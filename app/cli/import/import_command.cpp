@@ -1,5 +1,6 @@
 #include "app/cli/import/import_command.hpp"
 
+#include "app/cli/backup/file_advice.hpp"
 #include "app/cli/backup/given_up.hpp"
 #include "app/cli/backup/mapped_file.hpp"
 #include "app/cli/import/import_target.hpp"
@@ -50,9 +51,9 @@ void stop_import_by_signal(int) {
 
 /// The reader's advice is for a saved file.
 std::string advice_for_live_source(const std::string& words) {
-  if (words.find("during a slot migration") != words.npos)
+  if (words.find(file_advice::slot_migration) != words.npos)
     return "the source is migrating slots, so a copy could lack keys; import while no slot moves";
-  const auto end = std::min(words.find(" in a spare copy"), words.find(" in the source ("));
+  const auto end = std::min(words.find(file_advice::in_spare_copy), words.find(file_advice::in_source));
   return "the source's RDB file: " + words.substr(0, end) + (end == words.npos ? "" : " at the source");
 }
 

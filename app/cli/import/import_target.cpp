@@ -4,6 +4,7 @@
 #include "app/cli/backup/given_up.hpp"
 #include "app/cli/real_time.hpp"
 #include "app/protocol/words.hpp"
+#include "messages/phrases.hpp"
 
 #include <algorithm>
 #include <random>
@@ -92,10 +93,10 @@ std::vector<resp_reply> import_target::ask_stores(std::initializer_list<std::str
 }
 
 std::string import_target::failure_in_words(const std::string& failure) const {
-  const bool needs_level_3 = failure.find("only the first 16 MiB") != std::string::npos
+  const bool needs_level_3 = failure.find(phrases::changes_only_first + std::string{"16 MiB"}) != std::string::npos
       || (!limits_.has_newer_commands && failure.starts_with("APPEND"));
   const auto words = "the cluster has refused " + in_plain(failure, 600);
-  if (failure.find("fields that are due") != std::string::npos)
+  if (failure.find(phrases::has_due_fields) != std::string::npos)
     return words
         + "; from Redis that needs feature level 4, so first run troupe upgrade finish. Have clients of Valkey do "
           "without it";
@@ -199,7 +200,7 @@ void import_target::run_function_command(const std::vector<std::string>& command
   const auto& reply = *failed;
   if (reply.is_error("SUPERSEDED"))
     throw superseded{};
-  if (is_word(command[1], "delete") && reply.text == "ERR Library not found")
+  if (is_word(command[1], "delete") && reply.text == phrases::unknown_library)
     return;
   if (reply.is_error("ERR"))
     throw must_begin_again{"the cluster has refused FUNCTION " + in_plain(command[1]) + ": " + in_plain(reply.text, 400)

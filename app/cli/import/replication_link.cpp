@@ -4,6 +4,7 @@
 #include "app/cli/progress_line.hpp"
 #include "app/cli/real_time.hpp"
 #include "app/protocol/integer.hpp"
+#include "messages/phrases.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -201,7 +202,7 @@ resp_reply replication_link::read_line() {
     if (unread_.size() > 4096)
       return {resp_reply::kind::error, "its reply to PSYNC is not that of Redis"};
     if (!read_more())
-      return {resp_reply::kind::lost, socket().is_open() ? "no answer in time" : socket().trouble()};
+      return {resp_reply::kind::lost, socket().is_open() ? phrases::timed_out : socket().trouble()};
   }
 }
 

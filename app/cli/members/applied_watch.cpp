@@ -1,5 +1,7 @@
 #include "app/cli/members/applied_watch.hpp"
 
+#include "messages/phrases.hpp"
+
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -44,7 +46,7 @@ struct replica_survey {
   /// Returns what is missing of the member's report; empty if nothing is.
   std::string add(const nlohmann::json& status, const nlohmann::json& member, duration waited) {
     const auto node = member.at("id").get<std::uint64_t>();
-    if (member.at("release") == "0.2 or older") {
+    if (member.at("release") == phrases::unreported_release) {
       unchecked.insert(node);
       return {};
     }

@@ -4,6 +4,7 @@
 #include "app/cli/members/applied_watch.hpp"
 #include "app/cli/real_time.hpp"
 #include "app/cli/tool_client.hpp"
+#include "messages/phrases.hpp"
 
 #include <iostream>
 #include <set>
@@ -35,7 +36,7 @@ void warn_of_unchecked(const applied_watch& watch) {
 
 exit_code wait_for_members(const status_settings& settings) {
   using namespace std::chrono_literals;
-  constexpr std::string_view not_yet = "ERR not done: ";
+  constexpr std::string_view not_yet = phrases::not_done;
   const auto began = now();
   const auto until = began + settings.timeout;
   const auto left = [until] { return until - now(); };

@@ -3,6 +3,7 @@
 #include "actors/client/resp_client.hpp"
 #include "actors/members/remedies.hpp"
 #include "app/cli/node/node_log.hpp"
+#include "messages/phrases.hpp"
 #include "persistence/data_directory.hpp"
 
 #include <thread>
@@ -17,7 +18,7 @@ resp_reply show_ticket(resp_client& client, const join_ticket& ticket) {
   resp_reply answer;
   for (int tries = 0; tries < 20; ++tries) { // A follower learns of a ticket a moment after the operator has it.
     answer = client.call({"TROUPE", "JOIN", std::to_string(ticket.id.value()), ticket.secret}, 10s);
-    if (answer.text.find("no such ticket") == std::string::npos)
+    if (answer.text.find(phrases::unknown_ticket) == std::string::npos)
       break;
     std::this_thread::sleep_for(100ms);
   }
@@ -40,7 +41,7 @@ join_ticket check_ticket(const node_settings& node, const tls::shared_credential
     answer = show_ticket(client, ticket);
   }
   // A node's certificate is no client's. The members still check it, and the ticket, on their own ports.
-  if (client.trouble().starts_with("TLS: the other end refuses")) {
+  if (client.trouble().starts_with(std::string{phrases::tls_failed} + phrases::other_end_refuses)) {
     write_message(
         node.logs_as, "info",
         "troupe node: --join " + to_string(at)
@@ -65,7 +66,7 @@ join_ticket check_ticket(const node_settings& node, const tls::shared_credential
     throw join_error{exit_code::unreachable,
                      words + "; give a member's client address, or leave --join out: the ticket names the members"};
   const bool has_quorum = ticket.members.ids().incoming.size() >= 2; // The voters beside this node.
-  const bool is_used = answer.text.find("the ticket is used") != std::string::npos;
+  const bool is_used = answer.text.find(phrases::used_ticket) != std::string::npos;
   throw join_error{exit_code::failed,
                    words + "; "
                        + (is_used ? used_ticket_remedy(ticket.id, has_quorum)

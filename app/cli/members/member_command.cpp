@@ -7,6 +7,8 @@
 #include "app/cli/members/shard_command.hpp"
 #include "app/cli/promised_level.hpp"
 #include "app/cli/tool_client.hpp"
+#include "app/connection/refusals.hpp"
+#include "messages/phrases.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -65,7 +67,9 @@ void print_members(const resp_reply& listed, peer_id leader, output_format forma
 /// Returns the server's error. Waiting does not mend a lost quorum, so CLUSTERDOWN gets a second remedy.
 std::string error_with_remedy(const std::string& error) {
   return server_error(error)
-      + (error.starts_with("CLUSTERDOWN no leader") ? "; if a quorum is lost for good, see troupe recover --help" : "");
+      + (error == resp::refusal_text(refusal::no_leader, true)
+             ? "; if a quorum is lost for good, see troupe recover --help"
+             : "");
 }
 
 exit_code report_failure(const member_settings& settings, const endpoint& asked, const resp_reply& answer) {
@@ -75,7 +79,7 @@ exit_code report_failure(const member_settings& settings, const endpoint& asked,
     return settings.action == "list"
         ? end_with(exit_code::unreachable, at + text)
         : end_with(exit_code::unknown, "unknown: " + at + text + "; it is safe to give the command again");
-  if (answer.is_error("UNCERTAIN") || text.starts_with("ERR not done"))
+  if (answer.is_error("UNCERTAIN") || text.starts_with(phrases::not_done))
     return end_with(answer.is_error("ERR") ? exit_code::failed : exit_code::unknown, text.substr(text.find(' ') + 1));
   return end_with(exit_code::failed,
                   "not done: " + at + text
@@ -102,7 +106,7 @@ bool may_replace(tool_client& client, const member_settings& settings, bool is_s
     return true;
   const auto name = node_name(peer_id{settings.id});
   const auto caught_up = client.call({"TROUPE", "WAIT"}); // The leader names a member that lags.
-  if (caught_up.text.starts_with("ERR not done: " + name + " is not connected"))
+  if (caught_up.text.starts_with(phrases::not_done + name + phrases::not_connected))
     return true;
   std::cerr << name << (caught_up.is_ok() ? " is a healthy voter" : " is a voter, and may be healthy")
             << ". Replacing it ends its process, and its disk never returns. Replace it? [y/N] ";

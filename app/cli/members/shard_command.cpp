@@ -5,6 +5,7 @@
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
 #include "messages/features.hpp"
+#include "messages/phrases.hpp"
 
 #include <nlohmann/json.hpp>
 #include <spdlog/fmt/fmt.h>
@@ -77,7 +78,7 @@ public:
     if (answer.is_lost() || answer.is_error("UNCERTAIN"))
       return fail(exit_code::unknown, "unknown: " + text + "; see troupe shard status");
     if (answer.what == resp_reply::kind::error)
-      return fail(exit_code::failed, text.starts_with("ERR not done") ? text.substr(4) : "not done: " + text);
+      return fail(exit_code::failed, text.starts_with(phrases::not_done) ? text.substr(4) : "not done: " + text);
     return await_moves(std::strtoull(answer.text.c_str(), nullptr, 10));
   }
 
@@ -86,7 +87,7 @@ public:
     const auto answer = client_.call(command);
     if (answer.is_lost() || answer.what == resp_reply::kind::error) {
       const auto text = server_error(answer.text);
-      return fail(exit_code::failed, text.starts_with("ERR not done") ? text.substr(4) : "not done: " + text);
+      return fail(exit_code::failed, text.starts_with(phrases::not_done) ? text.substr(4) : "not done: " + text);
     }
     const auto plan = nlohmann::json::parse(answer.text);
     std::cout << (format == output_format::json ? plan.dump() + '\n' : shard_plan_text(plan));
@@ -147,7 +148,7 @@ void print_repair(std::uint64_t group, const nlohmann::json& repair, const std::
               << "  troupe restore FILE --at " << at << " --shards " << emptied << " --replace\n";
 }
 
-constexpr std::string_view not_done_head = "ERR not done: ";
+constexpr std::string_view not_done_head = phrases::not_done;
 
 std::string refusal_before(const resp_reply& answer, std::size_t end) {
   return in_plain(answer.text.substr(not_done_head.size(), end - not_done_head.size()), 4000);
@@ -158,7 +159,7 @@ resp_reply call_patiently(tool_client& client, const std::vector<std::string>& c
   const auto until = std::chrono::steady_clock::now() + timeout;
   for (std::string shown;; std::this_thread::sleep_for(std::chrono::milliseconds{200})) {
     auto answer = client.call(command);
-    const auto advice = answer.text.find("; try again");
+    const auto advice = answer.text.find(phrases::try_again);
     if (!answer.text.starts_with(not_done_head) || advice == std::string::npos
         || std::chrono::steady_clock::now() >= until)
       return answer;
@@ -171,7 +172,7 @@ resp_reply call_patiently(tool_client& client, const std::vector<std::string>& c
 exit_code repair_group(tool_client& client, shard_tool& tool, const shard_settings& settings) {
   std::vector<std::string> command{"TROUPE", "SHARD", "REPAIR", std::to_string(settings.group)};
   auto answer = call_patiently(client, command, std::min<duration>(settings.timeout, std::chrono::seconds{5}));
-  const auto advice = answer.text.find(" If the missing disks");
+  const auto advice = answer.text.find(phrases::if_disks_return);
   if (settings.accepts_loss && answer.text.starts_with(not_done_head) && advice != std::string::npos) {
     std::cerr << "troupe shard: " << refusal_before(answer, advice) << '\n';
     command.emplace_back("ACCEPT-LOSS");

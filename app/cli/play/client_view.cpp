@@ -1,5 +1,6 @@
 #include "app/cli/play/client_view.hpp"
 
+#include "messages/phrases.hpp"
 #include "messages/text.hpp"
 #include "stage/checkers/operation_ledger.hpp"
 
@@ -22,7 +23,7 @@ std::string client_view::note(const trace_event& event) {
   }
   if (event.what == kind::tells) {
     auto& one = requests_[event.operation];
-    if (!event.words.starts_with("answers"))
+    if (!event.words.starts_with(phrases::answers))
       one.result = words == "uncertain" ? "outcome unknown" : "error, " + words;
     else if (!one.value.empty())
       one.result = words.starts_with("\"ok") ? "ok" : "no match";

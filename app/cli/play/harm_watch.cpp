@@ -1,5 +1,6 @@
 #include "app/cli/play/harm_watch.hpp"
 
+#include "messages/phrases.hpp"
 #include "messages/text.hpp"
 
 namespace troupe::playing {
@@ -23,7 +24,7 @@ void harm_watch::look_at(const raft& peer) {
 }
 
 void harm_watch::note_violation(const std::string& why) {
-  is_answer_stale_ = is_answer_stale_ || why.find(" is stale: ") != std::string::npos;
+  is_answer_stale_ = is_answer_stale_ || why.find(phrases::is_stale) != std::string::npos;
 }
 
 void harm_watch::note_answer(peer_id node) {

@@ -3,6 +3,7 @@
 #include "actors/peer/append.hpp"
 #include "actors/peer/quorum.hpp"
 #include "messages/node_events.hpp"
+#include "messages/phrases.hpp"
 #include "messages/text.hpp"
 
 namespace troupe::playing {
@@ -185,7 +186,7 @@ std::string narrator::about_vote(const raft& peer, const request_vote& request) 
   const auto why = peer.last_refusal();
   const auto refuses = (request.pre_vote ? " refuses its pre-vote to " : " refuses its vote to ") + candidate + ": ";
   const auto in_ms = [](duration span) { return std::to_string(span / std::chrono::milliseconds{1}) + " ms"; };
-  if (why.find("current leader") != std::string_view::npos)
+  if (why == phrases::leader_exists)
     return refuses
         + (was_leader_ ? "it is the leader itself (§6)."
                        : "it heard its leader " + in_ms(state.now - heard_leader_at_)

@@ -7,6 +7,7 @@
 #include "app/commands/table.hpp"
 #include "app/protocol/integer.hpp"
 #include "messages/features.hpp"
+#include "messages/phrases.hpp"
 
 #include <limits>
 #include <string>
@@ -194,7 +195,7 @@ void copy(call& c) {
   // Valkey leaves due fields out, by its own clock, and does not replicate that.
   if (is_importing && !is_whole && found->what() == kv::kind::hash
       && found->as<kv::hash_value>().count_due(c.now() + 1) > 0)
-    call::refuse("ERR the hash has fields that are due, and the source may have left them out of its copy");
+    call::refuse(phrases::has_due_fields);
   c.require_memory(found->live_bytes(), to.find(c[2]));
   c.spend_on(*found);
   to.put_record(to.copy_of(*found, c[2]));

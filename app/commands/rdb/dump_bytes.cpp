@@ -3,6 +3,7 @@
 #include "app/commands/call.hpp"
 #include "app/kv/command.hpp"
 #include "app/protocol/integer.hpp"
+#include "messages/phrases.hpp"
 
 #include <algorithm>
 #include <array>
@@ -73,7 +74,7 @@ std::string unpacked(std::string_view packed, std::uint64_t size) {
 } // namespace
 
 void refuse_format() {
-  call::refuse("ERR Bad data format");
+  call::refuse(phrases::bad_dump);
 }
 
 std::uint64_t checksum(std::string_view bytes, std::uint64_t before) {

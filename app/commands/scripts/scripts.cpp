@@ -9,6 +9,7 @@
 #include "app/commands/subcommands.hpp"
 #include "app/commands/table.hpp"
 #include "messages/features.hpp"
+#include "messages/phrases.hpp"
 
 #include <bit>
 
@@ -52,7 +53,7 @@ void flush_functions(call& c) {
 
 void delete_library(call& c) {
   if (!c.all.scripts().erase_library(c[2]))
-    call::refuse("ERR Library not found");
+    call::refuse(phrases::unknown_library);
   c.reply.ok();
 }
 

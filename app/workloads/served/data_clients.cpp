@@ -2,6 +2,7 @@
 #include "app/workloads/data_search.hpp"
 #include "app/workloads/served/redis_clients.hpp"
 #include "messages/features.hpp"
+#include "messages/phrases.hpp"
 
 #include <map>
 
@@ -52,7 +53,7 @@ private:
     const operation_id id{++calls_};
     history_.asked(id, request, ++now_);
     return {commands_of(request), [this, id, then](const call_end& end) {
-              const bool is_too_new = end.reply.is_error("EXECABORT") || end.reply.text.starts_with("ERR not done");
+              const bool is_too_new = end.reply.is_error("EXECABORT") || end.reply.text.starts_with(phrases::not_done);
               if (end.how == call_end::answered && !is_too_new)
                 history_.answered(id, end.bytes, ++now_);
               else if (end.how != call_end::unknown)

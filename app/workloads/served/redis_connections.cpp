@@ -1,6 +1,7 @@
 #include "app/workloads/served/redis_connections.hpp"
 
 #include "app/protocol/slots.hpp"
+#include "messages/phrases.hpp"
 #include "stage/report/transcript.hpp"
 
 #include <algorithm>
@@ -45,7 +46,7 @@ std::optional<refusal> refusal_in(const resp_reply& reply) {
     return refusal::busy;
   if (reply.is_error("CLUSTERDOWN"))
     return has("no leader is known") ? refusal::no_leader : has("no quorum") ? refusal::not_ready : refusal::stopped;
-  if (reply.is_error("EXECABORT") || reply.is_error("NOSCRIPT") || has("nothing was done") || has("ERR not done"))
+  if (reply.is_error("EXECABORT") || reply.is_error("NOSCRIPT") || has("nothing was done") || has(phrases::not_done))
     return refusal::stopped;
   return std::nullopt;
 }

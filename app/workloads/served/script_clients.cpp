@@ -1,5 +1,6 @@
 // Clients that run scripts among blocked clients, uploads and transactions. The stores' twins judge the scripts.
 #include "app/scripts/lua/interpreter.hpp"
+#include "app/store/effects.hpp"
 #include "app/workloads/served/redis_clients.hpp"
 
 #include <array>
@@ -58,7 +59,7 @@ private:
     cluster_.send(line, {std::move(commands), [this](const call_end& end) {
                            if (end.bytes.find("poison") != std::string::npos)
                              cluster_.fail("I27: an aborted script has had an effect");
-                           if (cluster_.is_sharded() && end.bytes.find("the leader gave up") != std::string::npos)
+                           if (cluster_.is_sharded() && end.bytes.find(commands::not_evaluated) != std::string::npos)
                              cluster_.fail("I42: a leader gives up on a script, though none is stuck");
                          }});
   }

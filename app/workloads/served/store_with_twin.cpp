@@ -1,6 +1,7 @@
 #include "app/workloads/served/store_with_twin.hpp"
 
 #include "app/connection/dispatch.hpp"
+#include "app/store/effects.hpp"
 #include "app/store/store.hpp"
 #include "messages/machine_visit.hpp"
 
@@ -77,7 +78,7 @@ private:
   }
 
   void check(const command& entry, const command* request, std::string_view answer) {
-    require(!answer.starts_with("-TRYAGAIN the script met"), entry, "I25: the guard of a script fails");
+    require(!commands::is_failed_precondition(answer), entry, "I25: the guard of a script fails");
     answer_list unused;
     if (request == nullptr)
       static_cast<void>(twin_->apply({&entry, 1}, unused));

@@ -1,0 +1,14 @@
+/// \file
+/// Advice about an RDB file that cannot be restored. An import replaces it, because its source is no saved file.
+#pragma once
+
+namespace troupe::file_advice {
+
+/// The whole refusal of a file that may lack keys.
+inline constexpr auto slot_migration =
+    "it was saved during a slot migration; save again when that has ended, and restore that file";
+/// Each of these follows what to do with some keys.
+inline constexpr auto in_spare_copy = " in a spare copy of the source, save again, and restore that file";
+inline constexpr auto in_source = " in the source (SWAPDB, MOVE), save again, and restore that file";
+
+} // namespace troupe::file_advice
