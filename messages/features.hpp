@@ -82,6 +82,10 @@ inline constexpr feature_level copy_with_due_fields = 4;     // An imported COPY
 inline constexpr feature_level rules_for_later_commands = 4; // ACL SETUSER drops rules for commands that Troupe lacks.
 inline constexpr feature_level events_at_master = 4;         // Every node treats all keyspace events as its own.
 
+// Level 5, release 0.6.                                        Below this level:
+inline constexpr feature_level whole_transactions = 5;       // A limit fails one command, and its transaction goes on.
+inline constexpr feature_level replies_that_fit = 5;         // A scan or a stream's read fails at the limit of a reply.
+
 } // namespace feature
 // clang-format on
 

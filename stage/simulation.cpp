@@ -61,6 +61,8 @@ void raise_levels(std::uint64_t seed, const simulation_options& options, run_opt
     supported = 2;
   else if (chance.chance(25))
     supported = 3;
+  else if (chance.chance(15))
+    supported = 4;
   run.world.knobs.wanted_level = std::min(run.world.knobs.wanted_level, supported);
 }
 

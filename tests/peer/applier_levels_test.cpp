@@ -150,8 +150,8 @@ TEST_CASE("The applier stops at an unknown kind, level or command, and applies n
   };
   CHECK(failure_at(entry_kind{77}, "")
         == "entry 2 is of kind 77, which this program does not know. Run a newer release");
-  CHECK(failure_at(entry_kind::level, encode_level(5), 4)
-        == "entry 2 needs feature level 5, and this node supports only level 4. Run a newer release");
+  CHECK(failure_at(entry_kind::level, encode_level(99), 4)
+        == "entry 2 needs feature level 99, and this node supports only level 4. Run a newer release");
   CHECK(failure_at(entry_kind::level, encode_level(2), 1)
         == "entry 2 needs feature level 2, and this node supports only level 1. Raise its maximum feature level");
   CHECK(failure_at(entry_kind::level, "x").starts_with("entry 2 holds a feature level that this program cannot read"));

@@ -19,7 +19,8 @@ constexpr std::uint64_t learner = 4;
 struct cluster_with_learner : growing_cluster {
   explicit cluster_with_learner(const words& timeouts) : growing_cluster{3, timeouts} {
     join(learner, 1, {"add", "--learner"});
-    REQUIRE(comes_true([&] { return ask(learner, {"INFO"}).text.find("raft_feature_level:4") != std::string::npos; }));
+    const auto newest = "raft_feature_level:" + std::to_string(highest_feature_level);
+    REQUIRE(comes_true([&] { return ask(learner, {"INFO"}).text.find(newest) != std::string::npos; }));
   }
 
   void kill_leader() {

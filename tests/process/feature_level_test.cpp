@@ -5,7 +5,7 @@ namespace troupe {
 
 namespace {
 
-bool has_level(real_cluster& nodes, peer_id id, int level) {
+bool has_level(real_cluster& nodes, peer_id id, feature_level level) {
   const auto field = "raft_feature_level:" + std::to_string(level) + "\r\n";
   return nodes.call(id, {"INFO", "raft"}).text.find(field) != std::string::npos;
 }
@@ -16,9 +16,9 @@ TEST_CASE("A new cluster reaches the highest feature level by itself") {
   real_cluster three{3, {}};
   three.start_all();
   for (const auto& each : three.cluster.members())
-    CHECK(comes_true([&] { return has_level(three, each.id, 4); }));
+    CHECK(comes_true([&] { return has_level(three, each.id, highest_feature_level); }));
   const auto finished = run_to_end({"upgrade", "finish", "--at", to_string(three.cluster.at(peer_id{2}).client)});
-  CHECK(finished.out == "done: the cluster is at feature level 4\n");
+  CHECK(finished.out == "done: the cluster is at feature level " + std::to_string(highest_feature_level) + "\n");
 }
 
 TEST_CASE("--max-feature-level keeps a cluster at level 1, and upgrade finish names the reason") {

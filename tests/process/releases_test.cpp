@@ -1,4 +1,4 @@
-// What releases 0.2 to 0.4 stored and offered stays good. Their files are in tests/released.
+// What releases 0.2 to 0.5 stored and offered stays good. Their files are in tests/released.
 #include "app/health/version.hpp"
 #include "tests/process/real_cluster.hpp"
 
@@ -22,6 +22,8 @@ constexpr stored_cluster stored_by_0_3{"530e518f", "plain/", 2};
 constexpr stored_cluster sharded_by_0_3{"530e518f", "sharded/", 2, 4, true};
 constexpr stored_cluster stored_by_0_4{"b1b3121b", "plain/", 3};
 constexpr stored_cluster sharded_by_0_4{"b1b3121b", "sharded/", 3, 4, true};
+constexpr stored_cluster stored_by_0_5{"95e6fb1e", "plain/", 4};
+constexpr stored_cluster sharded_by_0_5{"95e6fb1e", "sharded/", 4, 4, true};
 
 std::string released_file(const std::string& commit, const std::string& name) {
   return TROUPE_RELEASED "/" + commit + '/' + name;
@@ -66,10 +68,11 @@ struct unpacked_cluster : real_cluster {
     const auto errors = scratch / "contents.err";
     std::string why;
     // Debian's interpreter has Debian's redis module.
-    auto script = child_process::start("/usr/bin/python3",
-                                       {"-u", released_file(stored.level >= 3 ? "b1b3121b" : "c60195c", "contents.py"),
-                                        std::to_string(cluster.at(id).client.port)},
-                                       errors, {}, why);
+    auto script =
+        child_process::start("/usr/bin/python3",
+                             {"-u", released_file(stored.level >= 3 ? stored.commit : "c60195c", "contents.py"),
+                              std::to_string(cluster.at(id).client.port)},
+                             errors, {}, why);
     REQUIRE_MESSAGE(script, why);
     std::string listing; // It takes thousands of round trips, so the patience is for each line.
     while (const auto line = script->read_line(fault_patience))
@@ -101,6 +104,8 @@ void check_data_directories(const stored_cluster& stored) {
     CHECK(nodes.call(last, {"EVALSHA", "ad95c310b0dfb7adea2c984de4adc78ec8fbeef6", "1", "ready"}).number == 1);
   if (stored.level >= 3)
     CHECK(comes_true([&] { return has(nodes.info(last), "maxmemory_policy:volatile-lfu"); }));
+  if (stored.level >= 4)
+    CHECK(nodes.call(peer_id{1}, {"CONFIG", "GET", "maxmemory"}).elements.at(1).text == "1073741824");
   nodes.set(peer_id{1}, "written", "today");
   nodes.kill_all();
   nodes.start_stored();
@@ -159,6 +164,14 @@ TEST_CASE("Four sharded data directories of release 0.4 open whole, and go on be
   check_data_directories(sharded_by_0_4);
 }
 
+TEST_CASE("Three data directories of release 0.5 open whole, and go on being written") {
+  check_data_directories(stored_by_0_5);
+}
+
+TEST_CASE("Four sharded data directories of release 0.5 open whole, and go on being written") {
+  check_data_directories(sharded_by_0_5);
+}
+
 TEST_CASE("A backup of release 0.2 is restored whole") {
   check_backup_in_new_directory(stored_by_0_2);
   check_backup_in_running_cluster(stored_by_0_2);
@@ -180,7 +193,15 @@ TEST_CASE("A backup of release 0.4's shards is restored whole") {
   check_backup_in_running_cluster(sharded_by_0_4);
 }
 
-TEST_CASE("Every command and INFO field of releases 0.2 to 0.4 remains") {
+TEST_CASE("A backup of release 0.5 is restored whole") {
+  check_backup_in_new_directory(stored_by_0_5);
+}
+
+TEST_CASE("A backup of release 0.5's shards is restored whole") {
+  check_backup_in_running_cluster(sharded_by_0_5);
+}
+
+TEST_CASE("Every command and INFO field of releases 0.2 to 0.5 remains") {
   real_cluster three{3, quick_elections()};
   three.start_all();
   three.set(peer_id{1}, "key", "value"); // Waits until the cluster serves.
@@ -208,6 +229,7 @@ TEST_CASE("Every command and INFO field of releases 0.2 to 0.4 remains") {
   check_names("c60195c", 219, 144);
   check_names("530e518f", 351, 165);
   check_names("b1b3121b", 386, 166);
+  check_names("95e6fb1e", 386, 179);
 }
 
 TEST_CASE("A node reports its release, and each renamed field under both names") {

@@ -15,7 +15,6 @@ namespace {
 struct old_cluster {
   std::string version; ///< As its nodes report it.
   feature_level level;
-  std::string refusal;     ///< What its program prints about data of a higher level.
   bool is_sharded = false; ///< Its links then require TLS, too.
 };
 
@@ -207,8 +206,9 @@ void upgrade_and_go_back(const old_cluster& old) {
   three.restart_with(peer_id{2}, troupe_program);
   three.restart_with(peer_id{3}, troupe_program);
   CHECK(three.nodes.await_status(first).promised_level == old.level);
-  REQUIRE(comes_true([&] { return finish().out == "done: the cluster is at feature level 4\n"; }));
-  CHECK(three.nodes.await_status(first).promised_level == 4);
+  const auto newest = "feature level " + std::to_string(highest_feature_level);
+  REQUIRE(comes_true([&] { return finish().out == "done: the cluster is at " + newest + "\n"; }));
+  CHECK(three.nodes.await_status(first).promised_level == highest_feature_level);
   three.lead_and_write(peer_id{2});
   three.check_data();
 
@@ -219,19 +219,16 @@ void upgrade_and_go_back(const old_cluster& old) {
   three.load.reset();
   three.nodes.cluster.kill_hard(peer_id{3});
   CHECK_FALSE(three.starts(peer_id{3}, old_program));
-  CHECK(has(three.nodes.log_tails(), old.refusal));
+  CHECK(has(three.nodes.log_tails(), old.level == 1 ? "written by a newer program" : "needs " + newest));
 }
 
-} // namespace
-
-TEST_CASE("A full cache of release 0.4 upgrades node by node, and goes back" * doctest::skip()) {
+void upgrade_full_cache(const old_cluster& old) {
   const char* old_program = ::getenv("TROUPE_OLD_PROGRAM");
   if (old_program == nullptr || !std::filesystem::exists(old_program)) {
     std::puts("skipped: this test needs the program of its release in TROUPE_OLD_PROGRAM");
     return;
   }
-  rolling_cluster three{
-      {"0.4.0", 3, {}}, old_program, {"--max-memory", "32MiB", "--max-memory-policy", "volatile-lru"}};
+  rolling_cluster three{old, old_program, {"--max-memory", "32MiB", "--max-memory-policy", "volatile-lru"}};
   INFO(three.nodes.log_tails());
   int written = 0;
   const auto write_pages = [&](peer_id at, int count) {
@@ -257,26 +254,45 @@ TEST_CASE("A full cache of release 0.4 upgrades node by node, and goes back" * d
   CHECK(three.nodes.cluster.unexpected_end().value_or("") == ""); // Different state hashes would end a node.
 }
 
+} // namespace
+
 TEST_CASE("A cluster of release 0.2 upgrades node by node under load, and goes back" * doctest::skip()) {
-  upgrade_and_go_back({"", 1, "written by a newer program"});
+  upgrade_and_go_back({"", 1});
 }
 
 TEST_CASE("A cluster of release 0.3 upgrades node by node under load, and goes back" * doctest::skip()) {
-  upgrade_and_go_back({"0.3.0", 2, "needs feature level 4"});
+  upgrade_and_go_back({"0.3.0", 2});
 }
 
 TEST_CASE("A sharded cluster with TLS of release 0.3 upgrades node by node under load, and goes back"
           * doctest::skip()) {
-  upgrade_and_go_back({"0.3.0", 2, "needs feature level 4", true});
+  upgrade_and_go_back({"0.3.0", 2, true});
 }
 
 TEST_CASE("A cluster of release 0.4 upgrades node by node under load, and goes back" * doctest::skip()) {
-  upgrade_and_go_back({"0.4.0", 3, "needs feature level 4"});
+  upgrade_and_go_back({"0.4.0", 3});
 }
 
 TEST_CASE("A sharded cluster with TLS of release 0.4 upgrades node by node under load, and goes back"
           * doctest::skip()) {
-  upgrade_and_go_back({"0.4.0", 3, "needs feature level 4", true});
+  upgrade_and_go_back({"0.4.0", 3, true});
+}
+
+TEST_CASE("A full cache of release 0.4 upgrades node by node, and goes back" * doctest::skip()) {
+  upgrade_full_cache({"0.4.0", 3});
+}
+
+TEST_CASE("A cluster of release 0.5 upgrades node by node under load, and goes back" * doctest::skip()) {
+  upgrade_and_go_back({"0.5.0", 4});
+}
+
+TEST_CASE("A sharded cluster with TLS of release 0.5 upgrades node by node under load, and goes back"
+          * doctest::skip()) {
+  upgrade_and_go_back({"0.5.0", 4, true});
+}
+
+TEST_CASE("A full cache of release 0.5 upgrades node by node, and goes back" * doctest::skip()) {
+  upgrade_full_cache({"0.5.0", 4});
 }
 
 } // namespace troupe

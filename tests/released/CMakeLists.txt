@@ -69,7 +69,7 @@ endforeach()
 foreach(name bank client locks replicated_counter sqlite)
   troupe_released_example(${name} 0.3 530e518f)
 endforeach()
-# Release 0.4 changed only this one.
+# Release 0.4 changed only this one, and release 0.5 none.
 troupe_released_example(locks 0.4 b1b3121b)
 
 # A rolling upgrade needs the old program itself. These tests skip in a clone without history.
@@ -93,3 +93,4 @@ endfunction()
 troupe_released_upgrades(0.2 c60195c cluster)
 troupe_released_upgrades(0.3 530e518f cluster "sharded cluster with TLS")
 troupe_released_upgrades(0.4 b1b3121b cluster "sharded cluster with TLS" "full cache")
+troupe_released_upgrades(0.5 95e6fb1e cluster "sharded cluster with TLS" "full cache")

@@ -13,10 +13,10 @@ feature_level level_after_kill(sharded_nodes& all, group_id group) {
   return stored_level(directories, group, shard_of(slot_of("key"))).value_or(0);
 }
 
-void start_with_level_4_allowed(sharded_nodes& all) {
+void start_with_all_levels_allowed(sharded_nodes& all) {
   for (const auto& each : all.cluster.members()) {
     auto flags = all.cluster.flags(each);
-    *(std::ranges::find(flags, "--max-feature-level") + 1) = "4";
+    *(std::ranges::find(flags, "--max-feature-level") + 1) = std::to_string(highest_feature_level);
     all.run(each.id.value(), flags);
   }
   all.await_all(1);
@@ -29,17 +29,17 @@ void check_upgrade_from(feature_level old) {
   };
   require_end(all.tool(2, {"upgrade", "finish"}), 0, "the cluster is at feature level " + std::to_string(old));
   all.kill_all();
-  start_with_level_4_allowed(all);
+  start_with_all_levels_allowed(all);
   move_to("1");
   all.set(peer_id{2}, "key", "old");
   CHECK(level_after_kill(all, group_id{1}) == old);
 
-  start_with_level_4_allowed(all);
-  REQUIRE(comes_true([&] { return has(all.tool(2, {"upgrade", "finish"}).out, "feature level 4"); }));
+  start_with_all_levels_allowed(all);
+  REQUIRE(comes_true([&] { return has(all.tool(2, {"upgrade", "finish"}).out, "done: "); }));
   all.set(peer_id{2}, "key", "new");
   move_to("2");
   CHECK(all.get(peer_id{1}, "key") == "new");
-  CHECK(level_after_kill(all, group_id{2}) == 4);
+  CHECK(level_after_kill(all, group_id{2}) == highest_feature_level);
 }
 
 } // namespace
@@ -50,6 +50,10 @@ TEST_CASE("shards: a shard leaves level 2 only behind upgrade finish, and keeps 
 
 TEST_CASE("shards: a shard leaves level 3 only behind upgrade finish, and keeps its level when it moves") {
   check_upgrade_from(3);
+}
+
+TEST_CASE("shards: a shard leaves level 4 only behind upgrade finish, and keeps its level when it moves") {
+  check_upgrade_from(4);
 }
 
 } // namespace troupe::sharded_tests

@@ -8,7 +8,7 @@ namespace troupe::sharded_tests {
 TEST_CASE("shards: a repair brings back the groups of two lost nodes, which are refused when they return") {
   constexpr int keys = 300;
   sharded_nodes all{5};
-  REQUIRE(comes_true([&] { return has(all.tool(3, {"upgrade", "finish"}).out, "feature level 4"); }));
+  REQUIRE(comes_true([&] { return has(all.tool(3, {"upgrade", "finish"}).out, "done: "); }));
   all.fill(keys);
   all.await_all(3);
   all.await_end(3, {"shard", "repair", "1", "--accept-loss"}, 1, "still has its majority");

@@ -195,7 +195,7 @@ void add_identity(std::vector<setting>& table) {
                [](program_options& options) -> bool& { return node_of(options).insecure; }));
   table.push_back(a_count(named("max-feature-level", section,
                                 "The highest feature level that this node supports. 1 keeps the way back to release 0.2 "
-                                "open, 2 that to 0.3, and 3 that to 0.4, also in a new cluster."),
+                                "open, 2 that to 0.3, and so on, also in a new cluster."),
                           highest_feature_level, 1, highest_feature_level,
                           [](program_options& options) -> std::uint64_t& { return node_of(options).max_feature_level; }));
 }
