@@ -16,6 +16,7 @@ real_processes() { run release "$side_by_side" -L "^($with_sockets)\$"; }
 
 deeper_checks() {
   cat <<'END'
+redis-7.2    replies and events at the newest feature level are those of Redis 7.2; CI runs it for every commit
 mutants      the simulator finds each planted bug, and the lessons' recordings are current
 asan-sim     served and sharded runs of the simulator, under the address and undefined-behaviour sanitizers
 asan-store   the suites of store, commands and Lua, under the same
@@ -26,7 +27,8 @@ released     the examples of earlier releases, against today's library
 package      the Debian packages
 upgrade-0.2  a cluster of that release upgrades node by node, and goes back
 upgrade-0.3  the same, also with shards and TLS
-upgrade-0.4  the same
+upgrade-0.4  the same, and a full cache
+upgrade-0.5  the same
 epoll        the suites with real processes, without io_uring
 tsan         data that threads share, under the thread sanitizer
 fuzz-corpus  each committed input through its fuzz target, under the sanitizers
@@ -35,10 +37,24 @@ END
 
 build_installable() { build release troupe troupe_library troupe_stage_library troupe_http_library; }
 
+# Debian has only Redis 7.0, whose results are those of the feature levels below 4.
+compare_with_redis_7_2() {
+  local server=$PWD/build/redis-7.2/bin/redis-server
+  script/testing/fetch "$server" redis-server=7.2
+  case $? in
+    0) ;;
+    77) note skipped "the comparison with Redis 7.2, which needs micromamba"; return ;;
+    *) fail "the installation of Redis 7.2"; return ;;
+  esac
+  build release redis_tests && TROUPE_REDIS_7_2=$server run release "$cores" -L '^redis$' \
+    -R '^(every (reply|command|category)|random (commands|scores)|clients that wait|ACL answers|COMMAND|OBJECT) '
+}
+
 # run_check NAME
 run_check() {
   case $1 in
     lint) as_test script/check ;;
+    redis-7.2) compare_with_redis_7_2 ;;
     mutants) build mutants mutants troupe && run mutants "$cores" -L '^mutants$' ;;
     asan-sim) build asan troupe && run asan "$cores" -R '^Short runs' ;;
     asan-store) build asan app_tests lua_tests redis_tests && run asan "$cores" -L '^(app|lua|redis)$' ;;

@@ -4,6 +4,7 @@
 
 #include "tests/redis/connection.hpp"
 #include "tests/redis/replies.hpp"
+#include "troupe/types.hpp"
 
 #include <cstdint>
 #include <string>
@@ -17,7 +18,7 @@ namespace troupe::testing {
 [[nodiscard]] const char* usual_oracle();
 /// Returns the feature level at which Troupe has that program's results.
 [[nodiscard]] inline unsigned level_of_oracle(unsigned for_7_0) {
-  return is_oracle_7_2() ? 4 : for_7_0;
+  return is_oracle_7_2() ? highest_feature_level : for_7_0;
 }
 
 /// Debian's redis-server 7.0 or a newer server, on a socket in a directory of its own; it ends with this.

@@ -38,6 +38,7 @@ class Scripts(unittest.TestCase):
         (self.tree / name).write_text(text)
 
     def set_checks(self, **commands):
+        commands = {"redis-7.2": ":", **commands}
         cases = "".join(f"{name}) {command} ;; " for name, command in commands.items())
         with open(self.tree / "script/testing/checks.sh", "a") as file:
             print(f"deeper_checks() {{ printf '%s about\\n' {' '.join(commands)}; }}", file=file)
@@ -103,6 +104,23 @@ class Scripts(unittest.TestCase):
             self.call("git", "-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "--allow-empty",
                       "-m", order)
             self.assertEqual("".join(re.findall(r"^== ([abc])$", self.call(".ci/run"), re.MULTILINE)), order)
+
+    def test_ci_compares_with_redis_once_even_if_no_time_is_left(self):
+        self.set_checks(**{"redis-7.2": "as_test false"}, other=":")
+        for seconds in "0", "4200":
+            output = self.call(".ci/run", code=1, CI_SECONDS=seconds)
+            self.assertIn("== failed in redis-7.2", output)
+            self.require_count(output, "5 passed, 1 failed")
+
+    def test_the_comparison_is_skipped_only_without_micromamba(self):
+        programs = self.tree / "bin"
+        programs.mkdir()
+        for name in "bash dirname mktemp touch wc nproc cut cat realpath sort awk rm".split():
+            (programs / name).symlink_to(shutil.which(name))
+        output = self.call("script/test", "redis-7.2", PATH=str(programs))
+        self.assertIn("== skipped in redis-7.2: the comparison with Redis 7.2, which needs micromamba", output)
+        (programs / "micromamba").symlink_to(shutil.which("false"))
+        self.require_count(self.call("script/test", "redis-7.2", code=1, PATH=str(programs)), "0 passed, 1 failed")
 
     def test_compilers_fit_into_the_memory(self):
         def jobs():
