@@ -253,6 +253,9 @@ add_test(NAME "Includes point downward, and no core includes CAF"
 add_test(NAME "The guard of the floors finds each kind of offence"
          COMMAND ${CMAKE_COMMAND} -DSCRATCH=${CMAKE_CURRENT_BINARY_DIR}
                  -P ${PROJECT_SOURCE_DIR}/cmake/check_layers_test.cmake)
+# A failed WARN fails no test, so nobody would notice it.
+add_test(NAME "No test only warns"
+         COMMAND sh -c "! grep -rnE '\\b(DOCTEST_)?WARN(_[A-Z_]+)?\\(' ${CMAKE_CURRENT_SOURCE_DIR} --include=*pp")
 # A semicolon would cut a name in two on its way through CMake, and ctest would run neither half.
 add_test(NAME "No test's name has a semicolon in it"
          COMMAND sh -c "! grep -rnE '(TEST_CASE|SCENARIO)\\(\".*;' ${CMAKE_CURRENT_SOURCE_DIR} --include=*.cpp")

@@ -61,8 +61,8 @@ public:
   /// Returns the time since the last `wait` woke up.
   [[nodiscard]] duration turn_time() const { return std::chrono::steady_clock::now() - iteration_began_; }
 
-  /// Returns the memory of the streams whose other end is unknown: during a TLS handshake, or with `read_little`.
-  [[nodiscard]] std::size_t stranger_bytes() const { return stranger_bytes_; }
+  /// Returns the number of streams whose other end is unknown: during a TLS handshake, or with `read_little`.
+  [[nodiscard]] std::size_t stranger_count() const { return stranger_count_; }
 
   /// Returns how many descriptors of streams have been closed so far, and whether more wait for that.
   [[nodiscard]] std::uint64_t closed_count() const { return last_id_ - streams_.size() - closing_.size(); }
@@ -131,7 +131,7 @@ private:
   int spare_; ///< Given up for a moment when there are no descriptors left.
   bool is_paused_ = false;
   std::uint64_t last_id_ = 0;
-  std::size_t stranger_bytes_ = 0;
+  std::size_t stranger_count_ = 0;
   std::vector<char> input_;
   std::string decrypted_;
   std::array<std::deque<handshake_step>, 2> handshakes_; ///< Of nodes and of clients: neither waits behind the other.

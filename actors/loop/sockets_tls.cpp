@@ -55,7 +55,6 @@ void sockets::renew(stream& which) {
 /// A handshake takes a hundred times as long as a command. Thousands at once would hold up heartbeats, so they queue.
 void sockets::queue_handshake(stream& from, std::string_view bytes) {
   handshakes_[from.tls_->rule().is_between_nodes ? 0 : 1].push_back({from.id_, std::string{bytes}});
-  stranger_bytes_ += bytes.size();
   from.is_queued_ = true;
   watch(from);
 }
@@ -68,7 +67,6 @@ void sockets::run_handshakes() {
         continue;
       const auto next = std::move(queue.front());
       queue.pop_front();
-      stranger_bytes_ -= next.bytes.size();
       if (const auto found = streams_.find(next.stream_id); found != streams_.end()) {
         found->second->is_queued_ = false;
         watch(*found->second);

@@ -68,7 +68,7 @@ public:
   /// Whether bytes are to be read. It begins with yes. What this turn has received already is still heard.
   void read(bool wanted);
   /// Limits each read to `sockets::little_read_bytes`, for an owner that must not hold much of this stream.
-  /// The stream then counts in `sockets::stranger_bytes`.
+  /// The stream then counts in `sockets::stranger_count`.
   void read_little(bool is_limited);
 
   /// For the few sockets between nodes. However many other streams are ready, this one is then read every
@@ -99,8 +99,8 @@ private:
   std::size_t encrypted_ = 0;      ///< With TLS: the plain bytes that `output_` stands for.
   std::vector<char> output_;       ///< As it goes over the network.
   std::size_t sent_ = 0;           ///< Of the output.
-  std::size_t stranger_bytes_ = 0; ///< Its share of `sockets::stranger_bytes`.
   std::uint32_t watched_ = 0;      ///< The events that epoll watches.
+  bool is_stranger_ = false;       ///< It counts in `sockets::stranger_count`.
   bool is_listening_ = false;      ///< It has no other end: it brings connections.
   bool brings_much_ = false;       ///< Its last read filled all the room it was given.
   bool has_priority_ = false;

@@ -1,7 +1,7 @@
 #include "actors/tls/session.hpp"
 
-#include "actors/tls/memory.hpp"
 #include "actors/tls/pem.hpp"
+#include "messages/phrases.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -140,7 +140,6 @@ session::~session() {
 }
 
 void session::begin() {
-  const memory_account account{openssl_bytes_};
   ERR_clear_error();
   ssl_ = SSL_new(mine_->context());
   auto* bio = ssl_ != nullptr ? BIO_new(callbacks::method()) : nullptr;
@@ -224,7 +223,6 @@ bool session::announces_large_hello(std::string_view bytes) {
 }
 
 void session::decrypt(std::string_view bytes, std::string& plain) {
-  const memory_account account{openssl_bytes_};
   if (phase_ == phase::handshake && !rule_.is_dialing && announces_large_hello(bytes))
     return fail("the ClientHello is longer than 8 KiB");
   input_ = bytes;
@@ -255,7 +253,6 @@ void session::decrypt(std::string_view bytes, std::string& plain) {
 
 void session::send(std::string_view plain, std::vector<char>& wire) {
   TROUPE_ASSERT(can_send(), "nothing is sent before the other end is known");
-  const memory_account account{openssl_bytes_};
   wire_ = &wire;
   data_bytes_ += plain.size();
   std::size_t count = 0;
@@ -264,7 +261,6 @@ void session::send(std::string_view plain, std::vector<char>& wire) {
 }
 
 void session::end_output(std::vector<char>& wire) {
-  const memory_account account{openssl_bytes_};
   wire_ = &wire;
   if (can_send() && (SSL_get_shutdown(ssl_) & SSL_SENT_SHUTDOWN) == 0 && SSL_shutdown(ssl_) < 0)
     ERR_clear_error();
@@ -280,10 +276,6 @@ void session::renew(shared_credentials mine) {
 
 bool session::has_certificate() const {
   return can_send() && rule_.needs_certificate && SSL_get0_peer_certificate(ssl_) != nullptr;
-}
-
-std::size_t session::memory_bytes() const {
-  return sizeof *this + static_cast<std::size_t>(std::max<std::ptrdiff_t>(openssl_bytes_, 0));
 }
 
 /// Checks no signature again: a reload looks at thousands of connections.
@@ -315,7 +307,7 @@ void session::note_result(int result) {
   if (alert == SSL_AD_CERTIFICATE_REQUIRED)
     why = "the other end wants a certificate; if this is its port for clients, give --tls-cert and --tls-key";
   else if (alert > 0 && alert < 256)
-    why = std::string{"the other end refuses ("} + SSL_alert_desc_string_long(alert) + "); its log says more";
+    why = std::string{phrases::other_end_refuses} + " (" + SSL_alert_desc_string_long(alert) + "); its log says more";
   fail(trouble_.empty() ? why : trouble_);
 }
 

@@ -57,8 +57,6 @@ public:
   [[nodiscard]] bool has_certificate() const;
   /// The URIs of the other end's certificate, once it is open.
   [[nodiscard]] const uri_list& peer_uris() const { return peer_uris_; }
-  /// Returns the bytes that it holds. Those within OpenSSL are included only after `count_memory`.
-  [[nodiscard]] std::size_t memory_bytes() const;
 
 private:
   struct callbacks;
@@ -74,7 +72,6 @@ private:
   shared_credentials mine_;
   peer_rule rule_;
   ssl_st* ssl_ = nullptr; ///< Made when it is needed: a silent connection takes next to no memory.
-  std::ptrdiff_t openssl_bytes_ = 0;
   phase phase_ = phase::undecided;
   std::string first_bytes_;
   std::size_t handshake_bytes_ = 0;

@@ -1,5 +1,4 @@
 // The `troupe` program: from a command line to one of its verbs.
-#include "actors/tls/memory.hpp"
 #include "app/cli/backup/backup_command.hpp"
 #include "app/cli/bench/bench_command.hpp"
 #include "app/cli/cert/cert_command.hpp"
@@ -42,7 +41,6 @@ std::variant<program_options, early_end> parse_and_warn(const std::vector<std::s
 int main(int argc, char** argv) {
   // A client that hangs up must not end a node.
   std::signal(SIGPIPE, SIG_IGN);
-  tls::count_memory();
   const std::vector<std::string> arguments{argv + 1, argv + argc};
   auto parsed = parse_and_warn(arguments);
   if (auto end = std::get_if<early_end>(&parsed)) {

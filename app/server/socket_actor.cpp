@@ -57,15 +57,15 @@ private:
 
   void end_turn() override {
     auto& all = loop().its_sockets();
-    const socket_usage usage{all.stranger_bytes(), all.closed_count()};
+    const socket_usage usage{all.stranger_count(), all.closed_count()};
     const bool waits = !std::exchange(is_report_due_, false) && !events_.is_empty();
-    if ((waits || usage.stranger_bytes > 0 || all.is_closing()) && !std::exchange(is_timer_set_, true))
+    if ((waits || usage.stranger_count > 0 || all.is_closing()) && !std::exchange(is_timer_set_, true))
       delayed_send(this, waits ? report_delay : usage_interval, usage_due{});
     if (std::exchange(reported_, usage) == usage && (waits || events_.is_empty()))
       return;
     unreported_bytes_ = 0;
     unconfirmed_bytes_ += events_.size_bytes();
-    const auto most_bytes = usage.stranger_bytes > 0 ? sockets::little_read_bytes : most_unconfirmed_bytes;
+    const auto most_bytes = usage.stranger_count > 0 ? sockets::little_read_bytes : most_unconfirmed_bytes;
     const bool pauses = unconfirmed_bytes_ >= most_bytes && !std::exchange(is_paused_, true);
     all.pause(is_paused_);
     send(gateway_, socket_events{std::exchange(events_, {}), number_, usage, pauses});

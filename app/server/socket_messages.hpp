@@ -73,7 +73,7 @@ struct socket_orders {
 
 /// What a socket actor's loop holds. See the functions of `sockets` with these names.
 struct socket_usage {
-  std::size_t stranger_bytes = 0;
+  std::size_t stranger_count = 0;
   std::uint64_t closed_count = 0;
   friend bool operator==(const socket_usage&, const socket_usage&) = default;
 };

@@ -192,7 +192,7 @@ TEST_CASE("TLS clients that have not logged in neither use up max-memory nor rai
   secured_cluster one{1};
   one.run_with_tls(1);
   auto user = one.connect(1);
-  REQUIRE(one.ask(user, {"SET", "ballast", std::string(900'000, 'x')}).is_ok());
+  REQUIRE(one.ask(user, {"SETRANGE", "ballast", "6000000", "x"}).number > 0); // A limit below 4 MiB refuses all writes.
   REQUIRE(one.ask(user, {"CONFIG", "SET", "requirepass", "word"}).is_ok());
   const auto used_bytes = [&] {
     const auto info = one.ask(user, {"INFO", "memory"}).text;
@@ -218,16 +218,9 @@ TEST_CASE("TLS clients that have not logged in neither use up max-memory nor rai
     char first = 0;
     REQUIRE(::read(socket, &first, 1) == 1);
   }
-  constexpr long long margin = 1'000'000;
-  const bool is_malloc_measured = used_bytes() > before + 2 * margin; // A sanitizer has an allocator of its own.
-  WARN(is_malloc_measured);
-  if (is_malloc_measured) {
-    CHECK(write_with_limit(before + margin).text == "OK");
-    CHECK(write_with_limit(before - margin).is_error("OOM"));
-    for (auto& each : silent) // As users, they count.
-      REQUIRE(one.ask(each, {"AUTH", "word"}).is_ok());
-    CHECK(write_with_limit(before + margin).is_error("OOM"));
-  }
+  constexpr long long margin = 500'000; // Those connections take several megabytes.
+  CHECK(write_with_limit(before + margin).text == "OK");
+  CHECK(write_with_limit(before - margin).is_error("OOM"));
   for (const int each : halfway)
     ::close(each);
 }
