@@ -1,5 +1,6 @@
 // The managed interface: a running node with a port, and, unless it is given one, an actor system of its own.
 #include "actors/link/tickets.hpp"
+#include "actors/link/url_password.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/peer/validate.hpp"
 #include "actors/port/courier.hpp"
@@ -32,7 +33,8 @@ void end_process(const node_end& end) {
 endpoint parse_address(const std::string& name, const std::string& text) {
   if (auto parsed = parse_endpoint(text))
     return *std::move(parsed);
-  throw std::invalid_argument{"node_config: " + name + ": \"" + text + "\" is no address; HOST:PORT or [V6]:PORT is"};
+  throw std::invalid_argument{"node_config: " + name + ": \"" + without_password(text)
+                              + "\" is no address; HOST:PORT or [V6]:PORT is"};
 }
 
 void require(bool holds, const std::string& words) {

@@ -2,6 +2,7 @@
 
 #include "actors/client/client_session.hpp"
 #include "actors/client/cluster_connection.hpp"
+#include "actors/link/url_password.hpp"
 
 #include <strings.h>
 
@@ -19,7 +20,7 @@ cluster_connection connection_for(const client_config& config) {
   for (const auto& each : config.addresses) {
     const auto address = parse_endpoint(each);
     if (!address || address->port == 0)
-      throw std::invalid_argument{"client_config::addresses: \"" + each
+      throw std::invalid_argument{"client_config::addresses: \"" + without_password(each)
                                   + "\" is not HOST:PORT with a port from 1 to 65535"};
     addresses.push_back(*address);
   }

@@ -259,6 +259,8 @@ TEST_CASE("a node that cannot be is refused with words, and nothing is left of i
   config = three.config(0);
   config.peers[peer_id{2}] = "here";
   says(config, "peers: 2: \"here\" is no address");
+  config.peers[peer_id{2}] = "tcp://ada:secret@here:1";
+  says(config, "peers: 2: \"tcp://***@here:1\" is no address");
   config = three.config(0);
   config.data_directory.clear();
   says(config, "data_directory is empty");

@@ -162,6 +162,7 @@ TEST_CASE("client: the write after an expired session takes a new one") {
 TEST_CASE("client: a bad configuration throws, and a command that changes the connection is refused") {
   for (const auto& addresses : {words{}, words{"7001"}, words{"a:1,b:2"}, words{"a:1", "b:0"}})
     CHECK_THROWS_AS(client({addresses}), std::invalid_argument);
+  CHECK_THROWS_WITH(client({words{"redis://ada:secret@a:1"}}), doctest::Contains{"\"redis://***@a:1\" is not"});
   const words one{unused_address()};
   CHECK_THROWS_AS(client({.addresses = one, .try_timeout = 0s}), std::invalid_argument);
   CHECK_THROWS_AS(client({.addresses = one, .certificates = {.certificate = "own.crt"}}), std::invalid_argument);

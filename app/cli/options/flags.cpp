@@ -1,5 +1,6 @@
 // The command line behind the verb, read by CLI11. What it found is judged here: CLI11 by itself would stop at the
 // first fault, in words of its own.
+#include "actors/link/url_password.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/options/sources.hpp"
 #include "app/cli/options/unknown_name.hpp"
@@ -17,6 +18,10 @@ constexpr char mark = '\0';
 
 std::string flag_of(const std::string& word) {
   return word.substr(0, word.find('='));
+}
+
+std::string shown_argument(const std::string& word) {
+  return shown(without_password(word));
 }
 
 // Left to itself, CLI11 takes "-x" for a flag even where a value is due, "--flag=" for "--flag", and "--" for the end
@@ -111,11 +116,11 @@ private:
       if (word.size() < 2 || word.front() != '-') {
         if (take_operand(word))
           continue;
-        complain(shown(word) + " is no flag; every value stands behind its flag, as in --NAME VALUE");
+        complain(shown_argument(word) + " is no flag; every value stands behind its flag, as in --NAME VALUE");
         continue;
       }
       const auto flag = flag_of(word);
-      complain(in_plain(flag) + ": no such flag"
+      complain(in_plain(flag.find(':') == flag.npos ? flag : without_password(word)) + ": no such flag"
                + instead_of(
                    flag, which_, [](const setting& each) { return each.flag(); }, flags_beside_));
       from = std::find(from, words.end(), left[at]);
@@ -154,7 +159,7 @@ private:
       if (!is_new && of.is_repeatable)
         result_.repeats.emplace_back(&of, *value);
       else if (!is_new && !of.is_secret) // A secret is refused even once, and not repeated.
-        complain(of.flag() + ": given twice, as " + shown(first->second) + " and as " + shown(*value)
+        complain(of.flag() + ": given twice, as " + shown_argument(first->second) + " and as " + shown_argument(*value)
                  + "; give it once");
     }
   }
@@ -165,7 +170,7 @@ private:
       if (path.empty())
         complain("--config: has no value; give --config FILE, a TOML file with settings");
       else if (!result_.config.empty())
-        complain("--config: given twice, as " + shown(result_.config) + " and as " + shown(path)
+        complain("--config: given twice, as " + shown_argument(result_.config) + " and as " + shown_argument(path)
                  + "; settings come from one file");
       else
         result_.config = path;
@@ -175,7 +180,7 @@ private:
   bool is_on(const std::string& flag, const CLI::Option& option) {
     for (const auto& result : option.results())
       if (const auto value = said(result))
-        complain(flag + ": takes no value, and got " + shown(*value));
+        complain(flag + ": takes no value, and got " + shown_argument(*value));
     return !option.empty();
   }
 

@@ -1,5 +1,6 @@
 #include "app/cli/options/parse.hpp"
 
+#include "actors/link/url_password.hpp"
 #include "app/cli/options/as_meant.hpp"
 #include "app/cli/options/checks.hpp"
 #include "app/cli/options/help.hpp"
@@ -30,6 +31,14 @@ early_end usage_error(std::string_view program, const std::vector<std::string>& 
   return {exit_code::usage, text + "See " + std::string{program} + " --help\n", wrong};
 }
 
+/// Stands in for a setting's own error, which may quote any part of the value.
+std::string refusal_of_login(const resolved_value& value) {
+  const std::string file_flag = value.of->name == "from" ? "--from-password-file" : "--password-file";
+  return value.of->name + ": " + shown(without_password(value.written)) + " (" + value.source_words()
+      + ") seems to hold a login, as in a URL; a password belongs in " + file_flag
+      + "; accepted: " + value.of->accepted;
+}
+
 // Has every value say what is meant, and puts it into `options`. Tells `doubts` that keep nothing from running.
 std::vector<std::string> take_all(program_options& options, std::vector<resolved_value>& values,
                                   const surroundings& world, std::vector<std::string>& doubts) {
@@ -44,6 +53,10 @@ std::vector<std::string> take_all(program_options& options, std::vector<resolved
                       + each.of->variable() + ", or in the TOML file");
       continue;
     }
+    if (!each.of->is_secret && is_url_with_password(each.written)) {
+      wrong.push_back(refusal_of_login(each));
+      continue;
+    }
     auto meant = each.of->is_secret
         ? meant_value{each.written, std::nullopt, std::nullopt}
         : as_meant(each.of->is_path ? value_kind::path : value_kind::words, each.written, world);
@@ -52,7 +65,9 @@ std::vector<std::string> take_all(program_options& options, std::vector<resolved
       doubts.push_back(each.of->name + " (" + each.source_words() + "): " + *meant.doubt);
     each.text = std::move(meant.text);
     const auto fault = meant.wrong ? meant.wrong : each.of->take(options, each.text);
-    if (fault)
+    if (fault && !each.of->is_path && without_password(each.written) != each.written)
+      wrong.push_back(refusal_of_login(each));
+    else if (fault)
       wrong.push_back(place + *fault + "; accepted: " + each.of->accepted);
   }
   return wrong;
@@ -119,6 +134,8 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   for (const auto& each : variables.doubtful)
     world.warn(program + ": " + each);
   const auto config = flags.config.empty() && !only_flags ? world.variable("TROUPE_CONFIG").value_or("") : flags.config;
+  if (is_url_with_password(config))
+    return usage_error(program, {"config: " + shown(without_password(config)) + " is a URL; name a TOML file"});
   const auto meant = as_meant(value_kind::path, config, world);
   const auto& path = meant.text;
   if (meant.doubt)
@@ -210,7 +227,7 @@ std::variant<program_options, early_end> parse_command_line(const std::vector<st
   known.insert(known.end(), {"--help", "--version"});
   const auto near = nearest(first, known);
   return usage_error("troupe",
-                     {shown(first) + " is neither a verb nor a flag known here"
+                     {shown(without_password(first)) + " is neither a verb nor a flag known here"
                       + (near->is_close ? "; did you mean " + near->name + "?" : "") + "; accepted: " + accepted
                       + "--help, --version"});
 }
