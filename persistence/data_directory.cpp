@@ -208,11 +208,15 @@ bool is_good_name(std::string_view name) {
       && std::all_of(name.begin(), name.end(), [](unsigned char c) { return std::isprint(c) != 0; });
 }
 
-/// What a crash during the first use can leave behind.
-bool is_unused(const std::vector<std::string>& names) {
-  return std::all_of(names.begin(), names.end(), [](const std::string& name) {
-    return name == "LOCK" || name == "identity.tmp" || name == "lost+found"; // Of a fresh file system.
-  });
+/// Returns the first few names, in quotes. Leaves out those of a fresh file system, or of a crash during the first use.
+std::string stray_names(std::vector<std::string> names) {
+  constexpr std::size_t most = 3;
+  std::erase_if(names, [](const auto& each) { return each == "LOCK" || each == "identity.tmp" || each == "lost+found"; });
+  std::string text;
+  for (std::size_t i = 0; i < std::min(names.size(), most); ++i)
+    text.append(i == 0 ? "\"" : ", \"").append(names[i]).append("\"");
+  std::ranges::replace_if(text, [](unsigned char c) { return std::iscntrl(c) != 0; }, '?');
+  return names.size() > most ? text + " and " + std::to_string(names.size() - most) + " more" : text;
 }
 
 std::string holder_of(file_system& files, const std::string& lock_path) {
@@ -250,10 +254,10 @@ data_directory::data_directory(file_system& files, std::string path, std::string
     if (std::ranges::count(names, "identity.room") > 0) // A log alone may be of an unfinished restore.
       throw storage_error{path_ + "/identity",
                           "missing: a node has run here, but has no identity now. " + keep_the_directory};
-    if (!is_unused(names))
+    if (const auto stray = stray_names(names); !stray.empty())
       throw storage_error{path_,
-                          "holds files, but no identity of a node. Use an empty directory; or, if this was a "
-                          "node's, restore its file `identity`"};
+                          "holds files, but no identity of a node: " + stray
+                              + ". Use an empty directory; or, if this was a node's, restore its file `identity`"};
     content_ = {std::move(cluster), node, fresh_uuid, std::move(members), 0, {}, false, false, founding_step::fresh, {}};
   }
   if (!std::exchange(content_.is_refused, false)) {

@@ -1,5 +1,6 @@
 #include "app/cli/recover/new_cluster.hpp"
 
+#include "app/cli/options/shown.hpp"
 #include "app/cli/recover/data_copy.hpp"
 #include "messages/founding.hpp"
 #include "persistence/first_start.hpp"
@@ -157,10 +158,10 @@ std::optional<std::string> why_not_new(file_system& files, const std::string& di
   std::error_code ignored;
   if (!std::filesystem::is_directory(directory, ignored))
     return "is a file: name a directory that is empty or not there yet";
-  const auto names = files.list(directory);
-  if (std::ranges::all_of(names, [](const std::string& name) { return name == "lost+found"; }))
-    return std::nullopt;
-  return "is not empty: name a directory that is empty or not there yet";
+  for (const auto& name : files.list(directory))
+    if (name != "lost+found")
+      return "is not empty: it holds " + shown(name) + "; name a directory that is empty or not there yet";
+  return std::nullopt;
 }
 
 void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
