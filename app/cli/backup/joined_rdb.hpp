@@ -22,13 +22,22 @@ public:
     return write(part.substr(0, part.size() - commands::rdb_writer::end_bytes));
   }
 
-  /// Continues the only part. Its last bytes are held back, since they may be its end mark and checksum.
+  /// Continues a part. Its last bytes are held back, since they may be its end mark and checksum.
   [[nodiscard]] bool add_piece(std::string_view piece) {
     held_ += piece;
     const auto sure = held_.size() - std::min(held_.size(), commands::rdb_writer::end_bytes);
     const bool is_written = write(std::string_view{held_}.substr(0, sure));
     held_.erase(0, sure);
     return is_written;
+  }
+
+  /// Adds all that `writer` gives, a piece at a time.
+  [[nodiscard]] bool add(commands::rdb_writer& writer) {
+    for (auto piece = writer.next(); !piece.empty(); piece = writer.next())
+      if (!add_piece(piece))
+        return false;
+    held_.clear();
+    return true;
   }
 
   [[nodiscard]] bool end(std::uint64_t keys) {

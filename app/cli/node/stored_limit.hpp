@@ -10,6 +10,9 @@
 
 namespace troupe {
 
+/// Returns the limit that a data directory holds, if that differs from its flag and is undamaged. Changes nothing.
+[[nodiscard]] std::optional<std::uint64_t> overriding_limit_in(const std::string& directory);
+
 class stored_limit {
 public:
   /// `flag` is the present `--max-memory` in bytes; 0: none. `files` must outlive this object.

@@ -201,7 +201,7 @@ std::vector<setting> recover_table() {
                   [](program_options& options, std::string_view path) {
                     std::get<recover_settings>(options).to.emplace_back(path);
                   }),
-      any_text(named("to-backup", section, "A new file that gets the keys of a sharded cluster."), "FILE",
+      any_text(named("to-backup", section, "A new file that gets the keys, users and functions."), "FILE",
                &recover_settings::backup),
       a_toggle(named("accept-loss", section, "Go on even if acknowledged writes may be missing."),
                [](program_options& options) -> bool& { return std::get<recover_settings>(options).accepts_loss; })};
@@ -216,8 +216,8 @@ std::vector<std::string> validate(const recover_settings& recover, const std::ve
   if (!recover.backup.empty() && (is_dry || !recover.to.empty()))
     return {"--to-backup goes with neither --dry-run nor --to"};
   if (!is_dry && recover.to.empty() && recover.backup.empty())
-    return {"give --dry-run, which looks and changes nothing, or --to NEW for each member of a new cluster; "
-            "a sharded cluster needs --to-backup FILE"};
+    return {"give --dry-run, which looks and changes nothing, or --to NEW for each member of a new cluster, "
+            "or --to-backup FILE"};
   if (is_dry && !recover.to.empty())
     return {"--dry-run changes nothing, and --to writes a new cluster: give one of them"};
   if (is_dry && recover.accepts_loss)

@@ -78,7 +78,7 @@ settings
 constexpr std::string_view exit_codes = R"(
 exit codes
   0  ok
-  1  it failed; the last line on stderr says what
+  1  it failed, or its output is incomplete; the last line on stderr says what
   2  usage: a flag, a variable or a file is wrong; nothing was started
   3  the node answers, but there is no leader
   4  unreachable, or no quorum
@@ -408,10 +408,9 @@ written, such as on a backup, it says so. Members that were not named are not st
 old cluster. The given directories are marked in their file `identity`, so never put an earlier one back.
 
 --to-backup FILE
-For a sharded cluster, in place of --to. Replays the best log of each group, and writes the newest copy of each
-shard into the new file FILE. It changes no DIR. Found a new cluster, and fill it with troupe restore --at. Without
---accept-loss it writes nothing unless enough sound copies of every group are there. --dry-run counts these copies, once
-the nodes are stopped.
+Replays the best log of each group, and writes a backup into the new file FILE. It needs no password, and changes no DIR.
+Use it for a sharded cluster, or if nobody can log in. Found a new cluster, and fill it with troupe restore --at. Without
+--accept-loss it writes nothing unless enough sound copies of every group are there. Stop the nodes first.
 
 --accept-loss
 Does that though nobody can know what is missing, or though a new cluster was made of one of the directories before: what
@@ -419,7 +418,7 @@ that one has done since will not be there. Without it such a command changes not
 
 exit codes
   0  the best copy has everything that was acknowledged before the time that is named; --to: the new cluster is made
-  1  a directory cannot be read, for lack of permission
+  1  a directory cannot be read, for lack of permission, or the output cannot be written
   2  usage: a word is wrong, or a path is no data directory
   4  there is a best copy, and too few sound ones to know what is missing in it
   5  nothing can be had back, the directories are of several clusters, a newer program wrote one, or a node uses one of

@@ -1,10 +1,14 @@
 #include "app/cli/recover/recover_command.hpp"
 
 #include "app/cli/data_path.hpp"
+#include "app/cli/node/stored_limit.hpp"
 #include "app/cli/options/shown.hpp"
+#include "app/cli/options/units.hpp"
 #include "app/cli/recover/examination.hpp"
 #include "app/cli/recover/judgement.hpp"
+#include "app/cli/recover/log_source.hpp"
 #include "app/cli/recover/new_cluster.hpp"
+#include "app/cli/recover/recovered_backup.hpp"
 #include "app/cli/recover/report.hpp"
 #include "app/cli/recover/sharded_recovery.hpp"
 #include "messages/shard_map.hpp"
@@ -15,6 +19,7 @@
 #include <algorithm>
 #include <exception>
 #include <iostream>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -79,6 +84,26 @@ exit_code refuse(const std::string& why, exit_code code) {
   return code;
 }
 
+/// Refuses a copy that may lack acknowledged writes, unless the user accepts that.
+exit_code check_loss(const recover_settings& settings, const std::vector<examined_directory>& all,
+                     const judgement& result) {
+  const auto was_made_before = std::ranges::any_of(all, &examined_directory::is_given_up);
+  if (settings.accepts_loss || (result.is_complete() && !was_made_before))
+    return exit_code::ok;
+  return refuse(std::string{was_made_before ? "a new cluster was made of one of these directories before"
+                                            : "nobody can know what is missing"}
+                    + ". If that is to be accepted, add --accept-loss",
+                exit_code::unreachable);
+}
+
+void warn_of_stored_limits(const std::vector<std::string>& directories) {
+  for (const auto& each : directories)
+    if (const auto limit = overriding_limit_in(each))
+      std::cerr << "warning: CONFIG SET maxmemory overrides the flag in " << in_plain(each)
+                << ", and a new directory lacks that. Start its successor "
+                << (*limit == 0 ? "without --max-memory" : "with --max-memory " + size_text(*limit)) << '\n';
+}
+
 exit_code make_new_cluster(file_system& files, const recover_settings& settings,
                            const std::vector<examined_directory>& all, const judgement& result) {
   if (!result.best)
@@ -100,12 +125,8 @@ exit_code make_new_cluster(file_system& files, const recover_settings& settings,
       return refuse(in_plain(all[at].copy.directory) + " is in use by process " + std::to_string(*all[at].used_by)
                         + ": stop that node first",
                     exit_code::bad_data);
-  const auto was_made_before = std::ranges::any_of(all, &examined_directory::is_given_up);
-  if (!settings.accepts_loss && (!result.is_complete() || was_made_before))
-    return refuse(std::string{was_made_before ? "a new cluster was made of one of these directories before"
-                                              : "nobody can know what is missing"}
-                      + ". If that is to be accepted, add --accept-loss",
-                  exit_code::unreachable);
+  if (const auto code = check_loss(settings, all, result); code != exit_code::ok)
+    return code;
   new_cluster next{{}, "", all[*result.best].copy, {}};
   for (std::size_t i = 0; i < settings.to.size(); ++i)
     next.members[result.members[i]] = settings.to[i];
@@ -119,7 +140,7 @@ exit_code make_new_cluster(file_system& files, const recover_settings& settings,
 }
 
 exit_code make_backup(file_system& files, const recover_settings& settings, const std::vector<examined_directory>& all,
-                      const judgement& result) {
+                      const judgement& result, bool is_sharded) {
   if (!result.best)
     return refuse("there is no best copy: the directories are of several clusters, or none has a log that can be read",
                   exit_code::bad_data);
@@ -128,7 +149,22 @@ exit_code make_backup(file_system& files, const recover_settings& settings, cons
       return refuse(in_plain(each.copy.directory) + " is in use by process " + std::to_string(*each.used_by)
                         + ": stop that node first",
                     exit_code::bad_data);
-  return recover_to_backup(files, settings, all, result);
+  if (is_sharded)
+    return recover_shards(files, settings, all, result);
+  if (const auto code = check_loss(settings, all, result); code != exit_code::ok)
+    return code;
+  recovered_backup file{settings.backup};
+  const auto& best = all[*result.best].copy;
+  const auto store = std::make_shared<kv::store>();
+  try {
+    replay_log({files, best.directory + "/log", best.owner, its_group}, best.last->index, store);
+  } catch (const std::runtime_error& failure) {
+    return refuse(failure.what() + std::string{". If a program of your own wrote these directories, use --to NEW"},
+                  exit_code::bad_data);
+  }
+  file.add_root(*store);
+  file.finish();
+  return exit_code::ok;
 }
 
 } // namespace
@@ -156,17 +192,21 @@ exit_code run_recover(const recover_settings& settings) {
   });
   if (is_sharded && settings.output == output_format::json)
     return refuse("the report of a sharded cluster has no JSON form; leave out --output", exit_code::usage);
-  if (is_sharded ? !settings.to.empty() : !settings.backup.empty())
-    return refuse(is_sharded ? "these directories are of a sharded cluster; use --to-backup FILE"
-                             : "--to-backup is for a sharded cluster; use --to NEW, and then troupe backup",
-                  exit_code::usage);
+  if (is_sharded && !settings.to.empty())
+    return refuse("these directories are of a sharded cluster; use --to-backup FILE", exit_code::usage);
   if (!is_sharded)
-    std::cout << (settings.output == output_format::json ? recovery_json(all, result) : recovery_text(all, result))
-              << std::flush;
-  if (!is_sharded && settings.to.empty())
+    (settings.backup == "-" ? std::cerr : std::cout)
+        << (settings.output == output_format::json ? recovery_json(all, result) : recovery_text(all, result))
+        << std::flush;
+  const bool is_dry = settings.to.empty() && settings.backup.empty();
+  if (!is_sharded && is_dry)
     return code_of(result);
   try {
-    return is_sharded ? make_backup(*files, settings, all, result) : make_new_cluster(*files, settings, all, result);
+    const auto code = settings.to.empty() ? make_backup(*files, settings, all, result, is_sharded)
+                                          : make_new_cluster(*files, settings, all, result);
+    if (code == exit_code::ok && !is_dry)
+      warn_of_stored_limits(directories);
+    return code;
   } catch (const storage_error& failure) {
     return refuse(failure.what(), exit_code::bad_data);
   } catch (const io_error& failure) {

@@ -2,10 +2,10 @@
 
 #include "actors/shards/group/root_machine.hpp"
 #include "actors/shards/recovery/newest_copies.hpp"
-#include "app/cli/backup/joined_rdb.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
 #include "app/cli/recover/log_source.hpp"
+#include "app/cli/recover/recovered_backup.hpp"
 #include "app/store/shard_store.hpp"
 #include "persistence/replica_directory.hpp"
 
@@ -32,9 +32,9 @@ public:
   sharded_recovery(file_system& files, const recover_settings& settings) : files_{files}, settings_{settings} {}
 
   exit_code run(const std::vector<examined_directory>& all, const judgement& root) {
-    std::optional<backup::backup_file> file;
-    if (!settings_.backup.empty() && !file.emplace(settings_.backup).trouble().empty())
-      return refuse(exit_code::failed, file->trouble());
+    std::optional<recovered_backup> file;
+    if (!settings_.backup.empty())
+      file.emplace(settings_.backup);
     const auto& best = all[*root.best].copy;
     const auto users = std::make_shared<kv::store>();
     const auto controller = std::make_shared<sharding::root_machine>(shard_count, users);
@@ -54,14 +54,10 @@ public:
     if (!report(std::cerr, controller->map(), root) && !settings_.accepts_loss)
       return refuse(exit_code::unreachable,
                     "nobody can know what is missing. If that is to be accepted, add --accept-loss");
-    backup::joined_rdb joined{*file};
-    if (!joined.add(whole(commands::rdb_writer{users->state().all, *users->state().users})) || !write_shards(joined)
-        || !joined.end(keys_) || !file->finish())
-      return refuse(exit_code::failed, file->trouble());
+    file->add_root(*users);
+    write_shards(*file);
     progress_.clear();
-    std::cerr << "backup of " << keys_ << " keys in " << chosen_.size()
-              << " shards: " << in_plain(settings_.backup, 400) << ", " << size_in_words(joined.bytes())
-              << "\nFound a new cluster, fill it with troupe restore --at, and never start the old nodes again.\n";
+    file->finish();
     return exit_code::ok;
   }
 
@@ -70,14 +66,6 @@ private:
     progress_.clear();
     std::cerr << "troupe recover: nothing was written: " << why << '\n';
     return code;
-  }
-
-  std::string whole(commands::rdb_writer writer) {
-    keys_ += writer.keys();
-    std::string bytes;
-    for (auto piece = writer.next(); !piece.empty(); piece = writer.next())
-      bytes += piece;
-    return bytes;
   }
 
   void report_damage(const std::string& directory, const log_inspection& found) {
@@ -175,7 +163,7 @@ private:
     return is_complete;
   }
 
-  bool write_shards(backup::joined_rdb& joined) {
+  void write_shards(recovered_backup& file) {
     for (const auto& [id, group] : groups_) {
       std::shared_ptr<sharding::host> host;
       for (const auto& [shard, owner] : chosen_) {
@@ -183,12 +171,9 @@ private:
           continue;
         if (!host)
           host = replayed(id);
-        if (!joined.add(
-                whole(commands::rdb_writer::of_shard(kv::store_of(*host->shards()[shard].machine()).state().all))))
-          return false;
+        file.add_shard(kv::store_of(*host->shards()[shard].machine()));
       }
     }
-    return true;
   }
 
   file_system& files_;
@@ -198,13 +183,12 @@ private:
   std::set<peer_id> examined_; ///< The nodes whose latest disks were given.
   sharding::newest_copies copies_{shard_count};
   std::map<shard_id, group_id> chosen_;
-  std::uint64_t keys_ = 0;
 };
 
 } // namespace
 
-exit_code recover_to_backup(file_system& files, const recover_settings& settings,
-                            const std::vector<examined_directory>& all, const judgement& root) {
+exit_code recover_shards(file_system& files, const recover_settings& settings,
+                         const std::vector<examined_directory>& all, const judgement& root) {
   return sharded_recovery{files, settings}.run(all, root);
 }
 

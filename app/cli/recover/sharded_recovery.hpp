@@ -11,8 +11,8 @@ namespace troupe {
 
 /// `root` judges the copies of group 0 in `all`, and has a best one. Holds one group in memory at a time.
 /// Without `settings.backup` it only reports what is left.
-/// Throws `io_error`, `storage_error` and what a state machine throws.
-[[nodiscard]] exit_code recover_to_backup(file_system& files, const recover_settings& settings,
-                                          const std::vector<examined_directory>& all, const judgement& root);
+/// Throws `io_error`, `storage_error` and `std::runtime_error`.
+[[nodiscard]] exit_code recover_shards(file_system& files, const recover_settings& settings,
+                                       const std::vector<examined_directory>& all, const judgement& root);
 
 } // namespace troupe
