@@ -121,8 +121,12 @@ member_setup setup_of(tool_client& client, const member_settings& settings, cons
   setup.client = client.address();
   if (status != nullptr) {
     setup.id = status->id;
-    setup.is_sharded = nlohmann::json::parse(status->json).contains("shards");
-    const auto tls = nlohmann::json::parse(status->json).value("tls", nlohmann::json::object());
+    const auto json = nlohmann::json::parse(status->json);
+    setup.is_sharded = json.contains("shards");
+    for (const auto& each : json.value("notes", nlohmann::json::array()))
+      if (each.value("code", "") == "limit_overridden")
+        setup.overridden_limits.push_back(in_plain(each.value("text", ""), 400));
+    const auto tls = json.value("tls", nlohmann::json::object());
     setup.tls = in_plain(tls.value("nodes", "off"));
     setup.tls_clients = in_plain(tls.value("clients", "off"));
   } else if (settings.access.credentials) {
@@ -146,7 +150,7 @@ void print_invitation(std::ostream& out, const member_settings& settings, const 
   out << "done: node " << settings.id << (settings.action == "replace" ? " has lost its old disk, and" : "")
       << " is invited. Start it on a new directory, and add the other members' remaining settings:\n  "
       << start_command(settings, asked, members) << std::endl;
-  std::cerr << lone_founder_warning(asked, members);
+  std::cerr << lone_founder_warning(asked, members) << overridden_limit_warning(asked);
   if (asked.is_sharded)
     std::cerr << "note: give it a --zone and a --cluster-client if the others have them. "
               << (settings.action == "replace" ? "Then troupe status --wait waits for its shards.\n"

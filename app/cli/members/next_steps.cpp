@@ -68,4 +68,14 @@ std::string lone_founder_warning(const member_setup& asked, const membership& me
   return {};
 }
 
+std::string overridden_limit_warning(const member_setup& asked) {
+  if (asked.overridden_limits.empty())
+    return {};
+  std::string text = "warning: a new disk lacks the limit of CONFIG SET, so give the node that limit as --max-memory. "
+                     "A lower one can make the whole cluster refuse writes, or evict keys.\n";
+  for (const auto& each : asked.overridden_limits)
+    text.append("  ").append(each).append("\n");
+  return text;
+}
+
 } // namespace troupe
