@@ -110,6 +110,7 @@ public:
     find_sources(resumes);
     resumes ? resume() : copy_keys();
     follow();
+    warn_of_crossing();
     remedy_ = target_->limits().is_sharded ? how_to_find_out : remedy_;
     target_->end();
     print("finished: " + to_string(settings_.at) + " takes writes, and keys expire. Move the clients now");
@@ -169,6 +170,13 @@ private:
     print(line);
   }
 
+  void warn_of_crossing() {
+    if (target_->crossing().how == slot_crossing::none)
+      return;
+    progress_.clear();
+    std::cerr << "troupe import: warning: " << target_->crossing().warning() << '\n';
+  }
+
   void note_begun(std::string_view remedy) {
     has_begun_ = true;
     remedy_ = remedy;
@@ -181,6 +189,7 @@ private:
     if (!state.is_following)
       throw given_up{exit_code::failed, to_string(settings_.at) + ": no import is under way"};
     remedy_ = "Run it again";
+    warn_of_crossing();
     target_->end();
     std::int64_t offset = 0;
     for (const auto& [name, each] : state.positions)
@@ -310,6 +319,8 @@ private:
     }
     note_begun(how_to_resume);
     target_->resume();
+    if (!settings_.finishes)
+      warn_of_crossing();
     for (auto& each : sources_) {
       const auto before = std::exchange(each.position, resumable_position(each));
       if (each.position.offset < before.offset)
@@ -457,6 +468,10 @@ private:
   bool advance(followed_source& from, stream_decoder& decoder, duration wait) {
     auto step = decoder.take();
     from.sentinel_master = decoder.sentinel_master();
+    if (decoder.crossing().how > target_->crossing().how) {
+      target_->note_crossing(decoder.crossing());
+      warn_of_crossing();
+    }
     from.link.receive(step || from.link.stream().size() > 0 ? duration{} : wait);
     if (!step && from.link.stream().size() > 0) {
       decoder.feed(from.take_stream());

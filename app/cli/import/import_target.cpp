@@ -129,6 +129,7 @@ void import_target::read_state(const std::vector<resp_reply>& replies) {
       state_.failure = failure_in_words(parts[3].text);
     state_.keys += parts[4].number;
   }
+  crossing_ = slot_crossing::stored_in(replies.front().elements[2].text);
 }
 
 void import_target::follow(const std::vector<source_master>& masters) {
@@ -167,6 +168,7 @@ void import_target::begin() {
   settings_.flushes ? ask_stores({"BEGIN", run, "FLUSH"}) : ask_stores({"BEGIN", run});
   for (auto& each : stores_)
     each.positions.clear();
+  crossing_ = {};
 }
 
 void import_target::note_unloaded(source_position source) {
@@ -254,8 +256,9 @@ void import_target::send_steps() {
   for (auto& each : stores_) {
     if (!std::exchange(each.is_due, false))
       continue;
-    auto& step = commands.emplace_back(
-        each.command({"APPLY", std::to_string(run_), std::to_string(++each.steps), text_of(each.positions)}));
+    const auto positions = (&each == &stores_.front() ? crossing_.stored_line() : "") + text_of(each.positions);
+    auto& step =
+        commands.emplace_back(each.command({"APPLY", std::to_string(run_), std::to_string(++each.steps), positions}));
     for (auto& word : std::exchange(each.next, {}))
       step.push_back(std::move(word));
   }

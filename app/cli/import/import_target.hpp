@@ -4,6 +4,7 @@
 
 #include "app/cli/backup/patient_client.hpp"
 #include "app/cli/import/import_step.hpp"
+#include "app/cli/import/slot_crossing.hpp"
 #include "app/cli/import/source_master.hpp"
 #include "app/cli/options/program_options.hpp"
 
@@ -55,6 +56,10 @@ public:
   /// Executes each command of the master's step exactly once. The stores that get any keep `position` with them.
   /// With `is_for_all`, so do the master's other stores.
   void apply(std::size_t master, import_step step, const source_position& position, bool is_for_all);
+  /// Returns what this run or an earlier one has noted since the import began.
+  [[nodiscard]] const slot_crossing& crossing() const { return crossing_; }
+  /// Stores `found` with group 0's next position. A run that takes over before that reads the transaction again.
+  void note_crossing(const slot_crossing& found) { crossing_ = found; }
   /// Lets clients write, and keys expire.
   void end();
 
@@ -91,6 +96,7 @@ private:
   import_limits limits_;
   std::optional<std::uint64_t> memory_budget_;
   target_state state_;
+  slot_crossing crossing_;
   std::int64_t run_ = 0;
   std::vector<target_store> stores_;
   std::vector<followed_master> masters_;

@@ -117,6 +117,8 @@ void stream_decoder::close() {
 void stream_decoder::add(backup::words command) {
   const auto missing_option = adapt_to_troupe(command, limits_, master_);
   const auto name = lower_case(command[0]);
+  if (name == "multi")
+    crossings_.begin_transaction();
   if (!missing_option.empty())
     refusal_ = "the source has executed " + upper_case(name) + ' ' + shown(command[1]) + " with " + missing_option
         + ", an option that Troupe lacks; have its clients do without it";
@@ -185,6 +187,8 @@ std::string_view stream_decoder::find_slot(const commands::command& row, command
   if (slot_ && limits_.is_sharded && found.what != commands::command_place::one_slot)
     return " with keys of several slots, which a sharded cluster refuses; give them one hash tag, or import into an "
            "unsharded cluster";
+  if (slot_ && limits_.is_sharded && is_in_transaction_)
+    crossings_.note_write(row.name, keys->front().key);
   return {};
 }
 

@@ -4,6 +4,7 @@
 
 #include "actors/client/resp_reply_reader.hpp"
 #include "app/cli/import/import_step.hpp"
+#include "app/cli/import/slot_crossing.hpp"
 #include "app/cli/import/source_master.hpp"
 #include "app/commands/row.hpp"
 
@@ -32,6 +33,8 @@ public:
   [[nodiscard]] unsigned database() const { return taken_.database; }
   /// Returns the master that Sentinel has named in the stream, if any.
   [[nodiscard]] const std::optional<endpoint>& sentinel_master() const { return sentinel_.master; }
+  /// Returns a transaction so far that a sharded target would refuse from a client.
+  [[nodiscard]] const slot_crossing& crossing() const { return crossings_.found(); }
 
 private:
   struct place {
@@ -45,7 +48,7 @@ private:
   void close();
   void add(backup::words command);
   void add_write(const std::string& name, backup::words command);
-  /// Sets `slot_`. Returns why the command cannot be imported, or an empty text.
+  /// Sets `slot_`, and updates `crossings_`. Returns why the command cannot be imported, or an empty text.
   [[nodiscard]] std::string_view find_slot(const commands::command& row, command_words arguments);
   [[nodiscard]] imported_command in_place(backup::words command) const {
     return {database_, std::move(command), slot_, read_.offset};
@@ -73,6 +76,7 @@ private:
   std::deque<std::pair<import_step, place>> closed_; ///< Those that are in no step yet, each with the place behind it.
   bool is_in_transaction_ = false;
   sentinel_choice sentinel_;
+  crossing_finder crossings_;
   std::string refusal_;
 };
 
