@@ -13,6 +13,7 @@
 #include "app/cli/play/play_command.hpp"
 #include "app/cli/recover/recover_command.hpp"
 #include "app/cli/sim/sim_command.hpp"
+#include "app/cli/standard_streams.hpp"
 #include "app/cli/status_command.hpp"
 #include "app/cli/transfer_command.hpp"
 #include "app/cli/upgrade_command.hpp"
@@ -36,16 +37,26 @@ std::variant<program_options, early_end> parse_and_warn(const std::vector<std::s
   return parsed;
 }
 
+/// Returns `code`, but `if_lost` in place of a success whose output is incomplete.
+int checked_exit(exit_code code, exit_code if_lost = exit_code::failed) {
+  if (flush_stdout())
+    return static_cast<int>(code);
+  std::cerr << "troupe: the output is incomplete: stdout is closed, its disk is full, or its reader has ended"
+            << (code == exit_code::ok ? ". The command has done all its other work\n" : "\n");
+  return static_cast<int>(code == exit_code::ok ? if_lost : code);
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
+  reserve_standard_streams();
   // A client that hangs up must not end a node.
   std::signal(SIGPIPE, SIG_IGN);
   const std::vector<std::string> arguments{argv + 1, argv + argc};
   auto parsed = parse_and_warn(arguments);
   if (auto end = std::get_if<early_end>(&parsed)) {
     (end->code == exit_code::ok ? std::cout : std::cerr) << end->text << std::flush;
-    return static_cast<int>(end->code);
+    return checked_exit(end->code);
   }
   const auto& options = std::get<program_options>(parsed);
   auto code = exit_code::failed;
@@ -85,5 +96,9 @@ int main(int argc, char** argv) {
     code = run_import(*import);
   else
     code = run_status(std::get<status_settings>(options));
-  return static_cast<int>(code);
+  if (std::holds_alternative<node_settings>(options)) // Its stdout is a log, and no result.
+    return static_cast<int>(code);
+  // After a change of members, `failed` would mean that they are as before.
+  const auto* member = std::get_if<member_settings>(&options);
+  return checked_exit(code, member != nullptr && member->action != "list" ? exit_code::unknown : exit_code::failed);
 }

@@ -126,7 +126,7 @@ test('--out writes one page for many passing seeds, and changes no run. Without 
     assert.deepEqual(fs.readdirSync(directory), [page]);
     fs.rmSync(path.join(directory, page));
     fs.mkdirSync(path.join(directory, page));
-    assert.match(simulate(directory, 0, ...common, '--out', '.').stderr, /cannot write .*html: Is a directory/);
+    assert.match(simulate(directory, 1, ...common, '--out', '.').stderr, /cannot write .*html: Is a directory/);
   }
 });
 

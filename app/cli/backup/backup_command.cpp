@@ -7,6 +7,7 @@
 #include "app/cli/backup/retention.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
+#include "app/cli/standard_streams.hpp"
 #include "app/commands/rdb/rdb_writer.hpp"
 #include "app/protocol/slots.hpp"
 
@@ -58,10 +59,8 @@ public:
         << (is_sharded_ ? " in " + std::to_string(shard_count) + " shards" : " as of entry " + std::to_string(index_))
         << ": " << (file_.is_stdout() ? "stdout" : in_plain(path_, 400)) << ", " << size_in_words(joined_.bytes())
         << std::endl;
-    if (settings_.keep > 0 && !file_.is_name_durable())
-      return refuse(exit_code::failed,
-                    in_plain(settings_.file)
-                        + ": the folder cannot be synced, so no older backup is deleted; check its disk");
+    if (file_.is_stdout() && is_stdout_discarded())
+      return refuse(exit_code::ok, "stdout is /dev/null, so this does not count as the last backup");
     if (is_importing_)
       return refuse(exit_code::ok,
                     "an import is under way, so this backup may lack keys of its source. It does not count as the last "

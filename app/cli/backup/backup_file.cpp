@@ -1,6 +1,7 @@
 #include "app/cli/backup/backup_file.hpp"
 
 #include "app/cli/options/shown.hpp"
+#include "app/cli/standard_streams.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -36,10 +37,10 @@ std::string folder_of(const std::string& path) {
 }
 
 /// Makes the file's new name durable. Returns false if that has failed. Some file systems need and take no such sync.
-bool sync_folder_of(const std::string& path) {
+bool sync_folder_of(const std::string& path, int file) {
   const int descriptor = ::open(folder_of(path).c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  if (descriptor < 0)
-    return false;
+  if (descriptor < 0) // The user may write the folder, but not read it.
+    return ::syncfs(file) == 0;
   const bool is_synced = ::fsync(descriptor) == 0 || errno == EINVAL;
   ::close(descriptor);
   return is_synced;
@@ -50,6 +51,7 @@ bool sync_folder_of(const std::string& path) {
 backup_file::backup_file(std::string path) : path_{std::move(path)} {
   if (is_stdout()) {
     descriptor_ = STDOUT_FILENO;
+    trouble_ = why_stdout_damages_files();
     return;
   }
   struct stat found {};
@@ -103,8 +105,8 @@ bool backup_file::rewind() {
 }
 
 bool backup_file::finish() {
-  if (is_stdout())
-    return true;
+  if (is_stdout()) // A pipe takes no sync.
+    return ::fsync(descriptor_) == 0 || errno == EINVAL || errno == ENOTSUP || fail("stdout", errno);
   if (::fsync(descriptor_) != 0)
     return fail(path_, errno);
   // A link is refused if the name was taken meanwhile; where there are none, a look must do.
@@ -118,8 +120,11 @@ bool backup_file::finish() {
       return fail(path_, partial_.empty() ? fault : errno);
     partial_.clear();
   }
-  is_name_durable_ = sync_folder_of(path_);
-  return true;
+  if (sync_folder_of(path_, descriptor_))
+    return true;
+  ::unlink(path_.c_str());
+  trouble_ = in_plain(path_) + ": its folder cannot be synced; check that disk, or name a file on another";
+  return false;
 }
 
 } // namespace troupe::backup

@@ -27,8 +27,6 @@ public:
   /// What is wrong, and what to do; empty if nothing is.
   [[nodiscard]] const std::string& trouble() const { return trouble_; }
   [[nodiscard]] bool is_stdout() const { return path_ == "-"; }
-  /// Returns whether `finish` could also sync the folder.
-  [[nodiscard]] bool is_name_durable() const { return is_name_durable_; }
 
 private:
   bool fail(const std::string& path, int fault);
@@ -36,7 +34,6 @@ private:
   std::string path_;
   std::string partial_;
   int descriptor_ = -1;
-  bool is_name_durable_ = false;
   std::string trouble_;
 };
 

@@ -124,8 +124,6 @@ private:
   exit_code tell(const result& found) {
     std::cout << (settings_.output == output_format::json ? json_of(found) + '\n' : table_of(found)) << std::flush;
     auto code = exit_code::ok;
-    if (!std::cout)
-      code = refuse(exit_code::failed, "stdout took no figures: is a disk full, or did its reader end?");
     if (!settings_.plot.empty())
       if (const auto wrong = write_new_file(settings_.plot, plot_of(found)); !wrong.empty())
         code = refuse(exit_code::failed, "plot: " + wrong);

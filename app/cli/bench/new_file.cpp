@@ -52,8 +52,11 @@ std::string write_new_file(const std::string& path, std::string_view text) {
     }
     text.remove_prefix(written < 0 ? 0 : static_cast<std::size_t>(written));
   }
-  ::close(file);
-  return {};
+  if (::close(file) == 0)
+    return {};
+  const auto fault = errno;
+  ::unlink(path.c_str());
+  return why(path, fault);
 }
 
 } // namespace troupe::bench

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <ctime>
 #include <filesystem>
 #include <iostream>
@@ -54,7 +55,8 @@ public:
     fs::remove(path_ / draft);
     write({draft, file.text});
     fs::rename(path_ / draft, path_ / file.path);
-    ::fsync(descriptor_);
+    if (::fsync(descriptor_) != 0 && errno != EINVAL)
+      throw tls_error{*this / file.path + ": its folder cannot be synced; check that disk, and run the command again"};
   }
 
 private:

@@ -44,6 +44,7 @@ exit_code play_story(const scenario& story, const sim_settings& settings) {
   std::uint64_t violations = 0;
   std::uint64_t hash = 0;
   double virtual_seconds = 0;
+  bool lacks_page = false;
   for (auto seed = first; seed < first + settings.seeds; ++seed) {
     const bool wants_page = settings.writes_page && seed == first;
     const auto result = play_scenario(story, seed, settings.tells || wants_page);
@@ -52,8 +53,8 @@ exit_code play_story(const scenario& story, const sim_settings& settings) {
     if (settings.tells)
       std::cout << tell(result.events, story_of(result, heading(settings.scenario, seed)));
     if (wants_page && (!result.violation || settings.tells))
-      write_run_page(scenario_files(settings, seed) + ".html", scenario_page(settings.scenario, seed, result),
-                     settings.quiet);
+      lacks_page = !write_run_page(scenario_files(settings, seed) + ".html",
+                                   scenario_page(settings.scenario, seed, result), settings.quiet);
     if (!result.violation)
       continue;
     ++violations;
@@ -63,7 +64,7 @@ exit_code play_story(const scenario& story, const sim_settings& settings) {
   }
   std::printf("seeds=%" PRIu64 " violations=%" PRIu64 " virtual_s=%.0f trace=%016" PRIx64 "\n", settings.seeds,
               violations, virtual_seconds, hash);
-  return violations == 0 ? exit_code::ok : exit_code::failed;
+  return violations == 0 && !lacks_page ? exit_code::ok : exit_code::failed;
 }
 
 } // namespace

@@ -9,8 +9,8 @@
 #include "app/cli/sim/run_files.hpp"
 #include "app/cli/sim/scenario_command.hpp"
 #include "messages/mutant.hpp"
-#include "stage/report/finding.hpp"
 #include "stage/cluster/founding_play.hpp"
+#include "stage/report/finding.hpp"
 #include "stage/simulation.hpp"
 
 #include <cinttypes>
@@ -98,7 +98,7 @@ public:
                   virtual_seconds_ / progress_.real_seconds(), static_cast<double>(steps_) / progress_.real_seconds());
     std::printf("seeds=%" PRIu64 " violations=%" PRIu64 " virtual_s=%.0f trace=%016" PRIx64 "\n", settings_.seeds,
                 violations_, virtual_seconds_, hash_);
-    return violations_ == 0 && never == 0 ? exit_code::ok : exit_code::failed;
+    return violations_ == 0 && never == 0 && !lacks_page_ ? exit_code::ok : exit_code::failed;
   }
 
 private:
@@ -118,8 +118,8 @@ private:
     operations_.refused += result.operations.refused;
     operations_.uncertain += result.operations.uncertain;
     if (settings_.writes_page && seed == settings_.seed && (!result.violation || settings_.tells))
-      write_run_page(settings_.out + "/troupe-sim-" + std::to_string(seed) + ".html", draw_run(seed, run, clients_of),
-                     settings_.quiet);
+      lacks_page_ = !write_run_page(settings_.out + "/troupe-sim-" + std::to_string(seed) + ".html",
+                                    draw_run(seed, run, clients_of), settings_.quiet);
     if (result.violation) {
       ++violations_;
       progress_.clear();
@@ -194,8 +194,7 @@ private:
       std::cerr << "troupe sim: " << *trouble << '\n';
     std::cout << to_string(found) << "again     troupe sim --seed " << seed << " --peers " << run.world.knobs.nodes
               << " --hours " << std::chrono::duration<double>(run.lasts).count() << 's'
-              << (settings_.sharded ? " --sharded" : "")
-              << (settings_.plain_knobs ? " --knobs plain" : "")
+              << (settings_.sharded ? " --sharded" : "") << (settings_.plain_knobs ? " --knobs plain" : "")
               << (settings_.faults == "all" ? "" : " --faults " + settings_.faults)
               << (found.plan_file.empty() ? "" : " --plan " + found.plan_file)
               << (settings_.mutant.empty() ? "" : " --mutant " + settings_.mutant) << "\n\n";
@@ -210,6 +209,7 @@ private:
   std::uint64_t violations_ = 0;
   std::map<std::string, failure> failures_; ///< By what is the same about them.
   std::uint64_t hash_ = 0;
+  bool lacks_page_ = false; ///< The page that --out asks for could not be written.
   coverage marks_;
   operation_tally operations_;
 };

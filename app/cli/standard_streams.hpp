@@ -1,0 +1,22 @@
+/// \file
+/// Checks on stdout, so that no verb reports success for output that is lost or damaged.
+#pragma once
+
+#include <string_view>
+
+namespace troupe {
+
+/// Occupies each of the descriptors 0 to 2 that is closed. Writes to it still fail.
+/// Otherwise the next file or socket would get its number, and the program's output. Call this first.
+void reserve_standard_streams();
+
+/// Flushes stdout. Returns false if any write through `std::cout` or `printf` has failed.
+[[nodiscard]] bool flush_stdout();
+
+/// Returns why a binary file on stdout would be damaged, with a remedy. Empty if it would not.
+[[nodiscard]] std::string_view why_stdout_damages_files();
+
+/// Returns whether stdout is /dev/null.
+[[nodiscard]] bool is_stdout_discarded();
+
+} // namespace troupe
