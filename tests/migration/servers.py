@@ -18,6 +18,7 @@ PROGRAM = os.path.abspath(os.environ.get("TROUPE_BIN") or os.environ["TROUPE_PRO
 PROGRAMS = pathlib.Path(os.environ["TROUPE_PROGRAM"]).resolve().parent
 SOURCE = os.environ.get("TROUPE_SOURCE", "redis-server")
 PATIENCE = 180
+NEWEST_LEVEL = 5
 PORT_LOCKS = os.open(f"/tmp/troupe-test-ports-{os.getuid()}", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
 own_ports = set()
 
@@ -61,8 +62,8 @@ class Process:
 
     def start(self):
         with open(self.log, "ab") as log:
-            self.child = subprocess.Popen(self.arguments, stdout=log, stderr=log, cwd=self.folder,
-                                          env=dict(clean_environment(), TMPDIR=str(self.folder)))
+            self.child = subprocess.Popen(self.arguments, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                          cwd=self.folder, env=dict(clean_environment(), TMPDIR=str(self.folder)))
 
     def kill(self):
         self.child.kill()
