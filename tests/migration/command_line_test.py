@@ -5,7 +5,7 @@ import re
 import subprocess
 import unittest
 
-from servers import PATIENCE, PROGRAM, PROGRAMS, Case, clean_environment, free_port, wait_for
+from servers import NEWEST_LEVEL, PATIENCE, PROGRAM, PROGRAMS, Case, clean_environment, free_port, wait_for
 
 REFERENCE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/verbs.md"
 
@@ -27,7 +27,7 @@ def check(case, line, code, words, **more):
 class LostOutput(Case):
     def setUp(self):
         super().setUp()
-        [self.node] = self.cluster(1, level=5)
+        [self.node] = self.cluster(1, level=NEWEST_LEVEL)
         self.node("SET", "note", "two\nlines")
         self.at, self.disk = f"--at {self.node.address} --timeout 120s", f"data-{self.node.port}"
 

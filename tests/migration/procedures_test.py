@@ -10,12 +10,11 @@ import redis.sentinel
 
 from import_test import follow, start_import
 from replay_test import unpack
-from servers import PATIENCE, PROGRAM, SOURCE, Case, Process, Server, free_port, wait_for
+from servers import NEWEST_LEVEL, PATIENCE, PROGRAM, SOURCE, Case, Process, Server, free_port, wait_for
 from stored_clusters import listing
 from writes import LIBRARY, Writer
 
 MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/operate"
-LEVEL = 5
 
 
 def commands_in(page, heading):
@@ -38,7 +37,7 @@ class UnderSentinel(Case):
 
     def setUp(self):
         super().setUp()
-        [self.node] = self.cluster(1, level=LEVEL)
+        [self.node] = self.cluster(1, level=NEWEST_LEVEL)
         self.master = self.source()
         self.replica = self.source("--replicaof", "127.0.0.1", self.master.port)
         wait_for(lambda: self.replica.info("master_link_status") == "up", "the replica")
@@ -112,7 +111,7 @@ class AcrossSlots(Case):
         wait_for(lambda: node("GET", "marker") == marker, "the writes")
 
     def test_each_run_warns_until_the_import_begins_anew(self):
-        source, nodes = self.source(), self.cluster(3, "--sharded", level=LEVEL)
+        source, nodes = self.source(), self.cluster(3, "--sharded", level=NEWEST_LEVEL)
         first = follow(self, source, nodes)
         self.write(source, nodes[0], ["MULTI"], ["SET", "{u}a", 1], ["SET", "{u}b", 1], ["EXEC"],
                    ["MULTI"], ["INCR", "a"], ["INCR", "a"], ["EXEC"], ["SET", "b", 1], ["DEL", "b", "{u}b"])
@@ -134,7 +133,7 @@ class AcrossSlots(Case):
         self.require_equal(source, nodes[0])
 
     def test_an_unsharded_cluster_needs_no_warning(self):
-        source, nodes = self.source(), self.cluster(1, level=LEVEL)
+        source, nodes = self.source(), self.cluster(1, level=NEWEST_LEVEL)
         first = follow(self, source, nodes)
         self.write(source, nodes[0], ["MULTI"], ["INCR", "a"], ["INCR", "b"], ["EXEC"])
         self.assertNotIn("slot", start_import(self, source, nodes, "--finish").require_end(0) + first.output())
@@ -142,7 +141,7 @@ class AcrossSlots(Case):
 
 class LockedOut(Case):
     def walk_back(self, mistake, *flags, **access):
-        old = self.cluster(3, *flags, level=LEVEL, **access)
+        old = self.cluster(3, *flags, level=NEWEST_LEVEL, **access)
         old[0].ask_all(0, [("SET", number, "paid", "EX", 9000) for number in range(300)])
         old[0]("FUNCTION", "LOAD", LIBRARY.format(1, 1))
         old[0]("ACL", "SETUSER", "app", "on", ">known", "~*", "+get")
@@ -152,7 +151,7 @@ class LockedOut(Case):
         self.assertRaises(redis.RedisError, redis.Redis("127.0.0.1", old[0].port, **access).get, 7)
         for each in old:
             each.kill()
-        new = self.cluster(3, *flags, level=LEVEL, **access)
+        new = self.cluster(3, *flags, level=NEWEST_LEVEL, **access)
         (self.folder / "ops.password").write_text("PASSWORD\n")
         names = {"7001": new[0].port, **{f"/mnt/node-{i}": directory_of(each) for i, each in enumerate(old, 1)}}
         if access:
@@ -178,7 +177,8 @@ class LockedOut(Case):
 
 class BackupOfDisks(Case):
     def test_it_holds_snapshot_and_log_and_a_possible_loss_needs_consent(self):
-        old, [new] = self.cluster(3, "--snapshot-log-entries", 100, level=LEVEL), self.cluster(1, level=LEVEL)
+        old = self.cluster(3, "--snapshot-log-entries", 100, level=NEWEST_LEVEL)
+        [new] = self.cluster(1, level=NEWEST_LEVEL)
         writer = Writer(old[0], 1)
         for _ in range(30):
             writer.play_round()
@@ -202,7 +202,7 @@ class BackupOfDisks(Case):
         self.troupe("recover", "--to-backup", "g.rdb", *disks, "--accept-loss").require_end(0)
 
     def test_an_older_cache_keeps_its_evictions(self):
-        stored, [new] = unpack(self, "evicting"), self.cluster(1, level=LEVEL)
+        stored, [new] = unpack(self, "evicting"), self.cluster(1, level=NEWEST_LEVEL)
         self.troupe("recover", "--to-backup", "f.rdb", stored / "1", stored / "2").require_end(0)
         self.troupe("restore", "f.rdb", "--at", new.address).require_end(0)
         self.assertEqual(listing(new), (stored / "contents.txt").read_text().splitlines())
@@ -216,7 +216,7 @@ class BackupOfDisks(Case):
 
 class OverriddenLimit(Case):
     def check_new_disks(self, flags, recovery):
-        nodes = self.cluster(3, "--max-memory", "32MiB", *flags, level=LEVEL)
+        nodes = self.cluster(3, "--max-memory", "32MiB", *flags, level=NEWEST_LEVEL)
         at = "--at", nodes[0].address, "--timeout", "120s"
         add = "member", "add", 4, f"127.0.0.1:{free_port()}", *at
         self.assertNotIn("memory", self.troupe(*add).require_end(0))
