@@ -189,6 +189,8 @@ constexpr std::array rows{
     mutant_row{mutant::W6, "W6", "a restarted node leaves its former monitors standing", "-"},
     mutant_row{mutant::W7, "W7", "the leader never reports a silent node", "-"},
     mutant_row{mutant::W8, "W8", "the leader takes a follower that replies for silent", "-"},
+    mutant_row{mutant::N23, "N23", "a limit fails one command of a transaction, and the others run", "-"},
+    mutant_row{mutant::N24, "N24", "only the replica that replies runs the reads of a tried transaction", "-"},
 };
 
 } // namespace

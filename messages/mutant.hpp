@@ -197,6 +197,8 @@ enum class mutant : std::uint8_t {
   W6,
   W7,
   W8,
+  N23,
+  N24,
 };
 
 /// The one that is awake. It changes only while no node exists.

@@ -179,6 +179,8 @@
   each(N20, volatile_ignores_other_groups) \
   each(N21, command_overtakes_repeatable) \
   each(N22, returns_dropped_reply) \
+  each(N23, limit_splits_transaction) \
+  each(N24, trial_skips_reads) \
   each(W1, switches_version_early) \
   each(W2, snapshot_omits_version) \
   each(W3, message_before_version) \

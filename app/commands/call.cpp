@@ -20,6 +20,8 @@ constexpr std::string_view too_much_work =
     "name each key once, or split the command";
 constexpr std::string_view too_long_transaction =
     "ERR this transaction has scanned or copied more than 4 GiB; this command did nothing; split the transaction";
+constexpr std::string_view too_costly_transaction =
+    "ERR this transaction would scan or copy more than 4 GiB; split it into smaller ones";
 
 template <class T>
 std::uint64_t work_of_rows(const kv::record& of) {
@@ -64,6 +66,13 @@ bool call::knows_newer() const {
 
 bool call::has_level(feature_level level) const {
   return all.context().level >= level;
+}
+
+// A page does not depend on what its transaction has replied before, since most replicas skip the reads.
+std::size_t call::page_bytes() const {
+  constexpr std::size_t spare_bytes = std::size_t{64} << 10; // For the cursor, and a transaction's short replies.
+  return has_level(feature::replies_that_fit) ? std::max(reply.limit(), kv::max_answer_bytes) - spare_bytes
+                                              : reply_writer::no_limit;
 }
 
 void call::check_timeout(std::optional<std::int64_t> timeout) const {
@@ -127,7 +136,7 @@ void call::check_work() const {
   if (!is_work_limited())
     return;
   if (is_work_forbidden_)
-    refuse(too_long_transaction);
+    refuse_at_limit(has_level(feature::whole_transactions) ? too_costly_transaction : too_long_transaction);
   if (!std::exchange(has_measured_, true)) {
     for (const auto each : arguments)
       note_named(element_work + each.size());
@@ -137,7 +146,7 @@ void call::check_work() const {
         note_named(work_of(*found));
   }
   if (spent_ > allowed_)
-    refuse(too_much_work);
+    refuse_at_limit(too_much_work);
 }
 
 bool call::wait(std::int64_t timeout) {

@@ -25,6 +25,7 @@ namespace event_class = kv::event_class;
 /// Ends a command with an error, which begins with its code word. Thrown before anything is changed.
 struct refused {
   std::string text;
+  bool is_limit = false; ///< Redis would run the command. So its transaction or script must not go on without it.
 };
 
 inline constexpr std::string_view syntax_error = "ERR syntax error";
@@ -84,6 +85,12 @@ public:
                                             std::string_view error = not_an_integer) const;
   [[nodiscard]] double real(std::size_t i, std::string_view error = not_a_float) const;
   [[noreturn]] static void refuse(std::string_view text) { throw refused{std::string{text}}; }
+  /// Refuses for a limit of Troupe's own. `text` names a request that works. `surely_within_limits` must foresee it.
+  [[noreturn]] static void refuse_at_limit(std::string_view text) { throw refused{std::string{text}, true}; }
+
+  /// Returns the bytes for the items of a reply whose caller asks again for the rest, as with SCAN.
+  /// They are unlimited below `feature::replies_that_fit`.
+  [[nodiscard]] std::size_t page_bytes() const;
 
   /// Throws `refused` unless the entry has budget for `bytes` more, in the place of `replaced` if that is not null.
   /// A handler whose effect can be far larger than its arguments calls this, before it changes anything.
@@ -157,6 +164,8 @@ public:
 
   /// The work for one element of a value, beside its bytes.
   static constexpr std::uint64_t element_work = 32;
+  static constexpr std::uint64_t free_work = std::uint64_t{64} << 20; ///< Any command may spend this.
+  static constexpr std::uint64_t most_transaction_work = std::uint64_t{4} << 30;
   /// Turns the limit of `spend` on. `row` locates the command's keys.
   void limit_work(const command& row) { limited_spec_ = &row; }
   /// Makes `spend` refuse any work: the command's transaction has reached its limit.
@@ -175,7 +184,6 @@ public:
   void note_named(std::uint64_t bytes) const { allowed_ += is_work_forbidden_ ? 0 : work_factor * bytes; }
 
 private:
-  static constexpr std::uint64_t free_work = std::uint64_t{64} << 20;
   static constexpr std::uint64_t work_factor = 32;
 
   void check_work() const;

@@ -43,7 +43,7 @@ void reply_drawn(call& c, const draw_options& options, std::uint64_t size,
     say(place);
   };
   if (may_repeat && count > kv::max_answer_bytes / least_reply_bytes)
-    call::refuse(reply_too_long);
+    call::refuse_at_limit(reply_too_long);
   c.reply.array(options.with_values && !in_pairs ? 2 * count : count);
   if (!may_repeat) {
     for (const auto place : c.draw_different(count, size))
@@ -54,7 +54,7 @@ void reply_drawn(call& c, const draw_options& options, std::uint64_t size,
   for (auto left = count; left > 0; --left) {
     reply_one(c.draw(size));
     if (c.reply.out().size() - before > kv::max_answer_bytes)
-      call::refuse(reply_too_long);
+      call::refuse_at_limit(reply_too_long);
   }
 }
 

@@ -12,8 +12,6 @@ namespace {
 /// Redis gives up at the next star, unless that one ends the pattern.
 constexpr std::size_t most_stars = 1000;
 
-constexpr std::size_t most_wildcards = 1024;
-
 constexpr std::size_t byte_values = 256;
 
 std::size_t value_of_byte(char byte) {

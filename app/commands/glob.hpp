@@ -17,6 +17,7 @@ namespace troupe::commands {
 /// A match takes time in proportion to the text. Between two stars, each 64 places with `?` or `[` add one pass.
 class glob {
 public:
+  static constexpr std::size_t most_wildcards = 1024;
   static constexpr std::string_view too_long_error =
       "ERR a pattern may have 1024 of ? and [ at most, and 1024 bytes between two stars that enclose one";
   /// Returns nothing if a client's pattern is beyond the limits of `too_long_error`.

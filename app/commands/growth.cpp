@@ -76,7 +76,7 @@ bool copies_values(std::string_view name) {
 }
 
 /// Returns the most that a write adds, beside what it copies from other values and the gap before an offset.
-std::uint64_t most_added_by(const planned_write& write) {
+std::uint64_t most_added_by(const planned_command& write) {
   const auto name = write.row->name;
   const auto bytes = bytes_of_arguments(write.arguments);
   const auto plain = most_bytes_of_new_form + most_bytes_beside_argument * write.arguments.size()
@@ -85,7 +85,7 @@ std::uint64_t most_added_by(const planned_write& write) {
 }
 
 /// Returns the highest offset, in bytes, at which a write may change a string; 0 if it has none.
-std::uint64_t highest_offset_of(const planned_write& write) {
+std::uint64_t highest_offset_of(const planned_command& write) {
   const auto number = [](std::string_view text) {
     return std::min(static_cast<std::uint64_t>(strict_integer(text).value_or(0)), std::uint64_t{1} << 40);
   };
@@ -100,7 +100,7 @@ std::uint64_t highest_offset_of(const planned_write& write) {
   return highest;
 }
 
-std::uint64_t live_bytes_named_by(const kv::databases& all, const planned_write& write) {
+std::uint64_t live_bytes_named_by(const kv::databases& all, const planned_command& write) {
   if (write.row->name == "swapdb")
     return all.live_bytes();
   std::uint64_t sum = 0;
@@ -111,8 +111,8 @@ std::uint64_t live_bytes_named_by(const kv::databases& all, const planned_write&
 }
 
 // A copy is made of the keys that were named so far, and of all that was added so far.
-bool surely_fit(const kv::databases& all, std::span<const planned_write> writes, std::uint64_t budget) {
-  const auto copies = [](const planned_write& each) {
+bool surely_fit(const kv::databases& all, std::span<const planned_command> writes, std::uint64_t budget) {
+  const auto copies = [](const planned_command& each) {
     return copies_values(each.row->name) || each.row->name == "sort";
   };
   const bool has_copies = std::ranges::any_of(writes, copies);
@@ -152,7 +152,7 @@ struct changed_strings {
 };
 
 /// Measures the stored strings that `writes` change in place. It follows from the content, so all replicas agree.
-changed_strings measure_changed_strings(const kv::databases& all, std::span<const planned_write> writes) {
+changed_strings measure_changed_strings(const kv::databases& all, std::span<const planned_command> writes) {
   changed_strings changed;
   std::set<std::pair<unsigned, std::string_view>> counted;
   bool has_swapped = false; // A key may then come from any database.
@@ -179,6 +179,26 @@ std::uint64_t budget_left_in(kv::databases& all) {
   return most - std::min(most, all.live_bytes());
 }
 
+/// Calls `run` with a fork of `all`. Returns whether the fork has kept within both bounds.
+bool passes_trial(kv::databases& all, const std::function<void(kv::databases&)>& run, std::uint64_t most_live_bytes,
+                  std::uint64_t most_copied_bytes) {
+  auto awaited = std::exchange(all.shared().awaited_keys, {}); // A trial serves no blocked client, so it copies none.
+  auto trial = all.fork(kv::fork_kind::trial);
+  all.shared().awaited_keys = std::move(awaited);
+  trial.context().level = all.context().level;
+  trial.context().is_awaited = false;
+  trial.context().is_shard = all.context().is_shard;
+  trial.context().account = all.context().account;
+  trial.context().most_live_bytes = most_live_bytes;
+  kv::fork_budget copies{most_copied_bytes};
+  try {
+    run(trial);
+  } catch (const fork_abandoned&) {
+    return false;
+  }
+  return !trial.is_over_budget() && !copies.is_spent();
+}
+
 } // namespace
 
 bool has_room_for(kv::databases& all, std::uint64_t bytes) {
@@ -201,7 +221,7 @@ std::uint64_t bytes_needed_by(std::string_view reply) {
   return static_cast<std::uint64_t>(strict_integer(reply.substr(0, reply.find(' '))).value_or(0));
 }
 
-bool may_add_more(const planned_write& write, std::uint64_t bytes) {
+bool may_add_more(const planned_command& write, std::uint64_t bytes) {
   return copies_values(write.row->name) || highest_offset_of(write) + most_added_by(write) > bytes;
 }
 
@@ -220,39 +240,27 @@ std::uint64_t budget_to_begin(const command& row, command_words arguments, featu
   return adds_deliveries(row.name) ? bytes : 0;
 }
 
-bool fit_together(kv::databases& all, std::span<const planned_write> writes,
-                  const std::function<void(kv::databases&)>& run) {
+bool fit_together(kv::databases& all, std::span<const planned_command> writes,
+                  const std::function<void(kv::databases&)>& run, bool needs_trial) {
+  constexpr auto no_bound = kv::apply_context::no_bound;
   const auto& context = all.context();
-  if (context.most_live_bytes == kv::apply_context::no_bound)
-    return true;
-  // Any replica may hold a view now. One value's copy is allowed, as for a single command.
-  const auto budget = budget_left_in(all);
-  const auto changed = measure_changed_strings(all, writes);
-  const auto spare = spare_copied_bytes + changed.largest_bytes;
-  if (changed.bytes > budget + spare)
-    return false;
-  if (surely_fit(all, writes, budget))
-    return true;
-  // Deletions run whatever the budget, and trying them would only cost memory.
-  if (std::ranges::none_of(writes, [&](const planned_write& each) {
-        return each.row->takes_memory() || adds_field_deadlines(each.row->name)
-            || budget_to_begin(*each.row, each.arguments, context.level) != 0
-            || (has_feature(context.level, feature::strict_memory_budget) && may_grow_a_key(each.row->name));
-      }))
-    return true;
-  auto trial = all.fork(kv::fork_kind::trial);
-  trial.context().level = context.level;
-  trial.context().is_awaited = false;
-  trial.context().is_shard = context.is_shard;
-  trial.context().account = context.account;
-  trial.context().most_live_bytes = context.most_live_bytes;
-  kv::fork_budget copies{budget + spare};
-  try {
-    run(trial);
-  } catch (const fork_abandoned&) {
-    return false;
+  if (context.most_live_bytes != no_bound) {
+    // Any replica may hold a view now. One value's copy is allowed, as for a single command.
+    const auto budget = budget_left_in(all);
+    const auto changed = measure_changed_strings(all, writes);
+    const auto spare = spare_copied_bytes + changed.largest_bytes;
+    if (changed.bytes > budget + spare)
+      return false;
+    // Deletions run whatever the budget.
+    const auto may_grow = [&](const planned_command& each) {
+      return each.row->takes_memory() || adds_field_deadlines(each.row->name)
+          || budget_to_begin(*each.row, each.arguments, context.level) != 0
+          || (has_feature(context.level, feature::strict_memory_budget) && may_grow_a_key(each.row->name));
+    };
+    if (!surely_fit(all, writes, budget) && std::ranges::any_of(writes, may_grow))
+      return passes_trial(all, run, context.most_live_bytes, budget + spare);
   }
-  return !trial.is_over_budget() && !copies.is_spent();
+  return !needs_trial || passes_trial(all, run, no_bound, no_bound);
 }
 
 } // namespace troupe::commands

@@ -32,20 +32,21 @@ inline constexpr std::uint64_t spare_copied_bytes = std::uint64_t{4} << 20;
 /// A handler whose effect can be far larger than its arguments calls `call::require_memory`, too.
 [[nodiscard]] std::uint64_t budget_to_begin(const command& row, command_words arguments, feature_level level);
 
-/// A write whose arguments its row accepts.
-struct planned_write {
+/// A command whose arguments its row accepts.
+struct planned_command {
   const command* row = nullptr;
   unsigned database = 0;
   command_words arguments;
 };
 
 /// Returns whether a write could add more than `bytes`, judged by its arguments alone.
-[[nodiscard]] bool may_add_more(const planned_write& write, std::uint64_t bytes);
+[[nodiscard]] bool may_add_more(const planned_command& write, std::uint64_t bytes);
 
 /// Returns whether all `writes` fit together, and so would the copies that a view or a fork needs of their strings.
 /// If an estimate leaves doubt, `run` executes them on a fork of `all`, whose copies must fit, too.
-/// It must not touch `all` itself.
-[[nodiscard]] bool fit_together(kv::databases& all, std::span<const planned_write> writes,
-                                const std::function<void(kv::databases&)>& run);
+/// It must not touch `all` itself. If the caller `needs_trial` for other limits, `run` is called without doubt, too.
+/// Memory then refuses nothing, so deletions still run in a full store.
+[[nodiscard]] bool fit_together(kv::databases& all, std::span<const planned_command> writes,
+                                const std::function<void(kv::databases&)>& run, bool needs_trial = false);
 
 } // namespace troupe::commands

@@ -132,6 +132,18 @@ enum class key_reading : std::uint8_t {
   sources,  ///< Those that a write takes a value from.
 };
 
+/// What bounds a command's reply and work, for `surely_within_limits`.
+enum class cost_class : std::uint8_t {
+  unknown,  ///< Only a trial tells: KEYS, SORT.
+  flat,     ///< The reply is short whatever its keys hold, and it spends no work: HSET, ZSCORE.
+  decimal,  ///< Likewise, but its number may have thousands of digits: INCRBYFLOAT.
+  extends,  ///< It makes a string longer: APPEND.
+  scans,    ///< The reply is short, but it may walk or move all values of its keys: LREM, SUNIONSTORE.
+  returns,  ///< It may also return each of them once: LRANGE.
+  repeats,  ///< It may return them for each argument: HMGET.
+  publishes ///< It matches a channel against all patterns.
+};
+
 struct command {
   std::string_view name = {}; ///< Lower case. A subcommand is `container|name`.
   int arity = 0;              ///< The number of arguments, names included. Negative: at least so many.
@@ -156,6 +168,7 @@ struct command {
   category_set categories = 0;
   std::uint16_t number = 0; ///< Its position in the table. An unlisted subcommand has its container's.
   key_reading reading = key_reading::none;
+  cost_class cost = cost_class::unknown;
   const command* container = nullptr;
   std::span<const command> subcommands = {}; ///< The listed ones.
   std::span<const command> unlisted_subcommands = {};

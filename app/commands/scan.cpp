@@ -3,6 +3,7 @@
 #include "app/commands/options.hpp"
 #include "messages/features.hpp"
 
+#include <algorithm>
 #include <cctype>
 #include <cerrno>
 #include <cstdlib>
@@ -12,7 +13,7 @@ namespace troupe::commands {
 glob pattern_of(const call& c, std::size_t at) {
   auto made = c.is_work_limited() ? glob::within_limits(c[at]) : glob{c[at]};
   if (!made)
-    call::refuse(glob::too_long_error);
+    call::refuse_at_limit(glob::too_long_error);
   return std::move(*made);
 }
 
@@ -64,11 +65,36 @@ bool scans_without_values(command_words arguments) {
   return static_cast<bool>(rest.take({"novalues"}));
 }
 
-void reply_scanned(call& c, std::uint64_t next, std::uint64_t items, std::string_view found) {
-  c.reply.array(2);
-  c.reply.bulk(std::to_string(next));
-  c.reply.array(items);
-  c.reply.raw(found);
+void scan_page::add(std::string_view item) {
+  if (found_.size() + reply_writer::bulk_bytes(item.size()) > most_bytes_)
+    throw reply_too_large{};
+  reply::append_bulk(found_, item);
+  ++items_;
+}
+
+// A cursor cannot stand between any two items. So a page that is too large is scanned again, and not cut.
+void reply_scanned(call& c, std::uint64_t count, const std::function<std::uint64_t(std::uint64_t, scan_page&)>& scan) {
+  for (bool is_first = true;; is_first = false) {
+    const bool is_last = count == 1 || !c.has_level(feature::replies_that_fit);
+    scan_page page{is_last ? c.reply.limit() : c.page_bytes()};
+    std::uint64_t next = 0;
+    try {
+      next = scan(count, page);
+    } catch (const reply_too_large&) {
+      if (is_last)
+        throw;
+      count = std::clamp<std::uint64_t>(page.visited_ - 1, 1, is_first ? count - 1 : count / 2);
+      continue;
+    }
+    c.reply.array(2);
+    c.reply.bulk(std::to_string(next));
+    c.reply.array(page.items_);
+    return c.reply.raw(page.found_);
+  }
+}
+
+void reply_empty_scan(call& c) {
+  reply_scanned(c, 1, [](std::uint64_t, scan_page&) { return std::uint64_t{0}; });
 }
 
 } // namespace troupe::commands

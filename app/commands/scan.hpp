@@ -7,6 +7,7 @@
 #include "app/kv/cursor.hpp"
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -34,7 +35,28 @@ struct scan_options {
 /// Returns whether an HSCAN has the option NOVALUES.
 [[nodiscard]] bool scans_without_values(command_words arguments);
 
-/// The reply: the next cursor, and `items` replies that were written to `found`.
-void reply_scanned(call& c, std::uint64_t next, std::uint64_t items, std::string_view found);
+/// The items of one reply. `add` throws `reply_too_large` once they do not fit.
+class scan_page {
+public:
+  explicit scan_page(std::size_t most_bytes) : most_bytes_{most_bytes} {}
+
+  /// Counts a key or element that the scan has reached, whether or not it matches.
+  void visit() { ++visited_; }
+  void add(std::string_view item);
+
+private:
+  friend void reply_scanned(call&, std::uint64_t, const std::function<std::uint64_t(std::uint64_t, scan_page&)>&);
+
+  std::size_t most_bytes_;
+  std::uint64_t visited_ = 0;
+  std::uint64_t items_ = 0;
+  std::string found_;
+};
+
+/// Replies with the cursor that `scan(count, page)` returns, and with the page. Lowers the count until that fits.
+void reply_scanned(call& c, std::uint64_t count, const std::function<std::uint64_t(std::uint64_t, scan_page&)>& scan);
+
+/// Replies for a key that is missing.
+void reply_empty_scan(call& c);
 
 } // namespace troupe::commands

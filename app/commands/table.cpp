@@ -1,5 +1,6 @@
 #include "app/commands/table.hpp"
 
+#include "app/commands/cost_estimate.hpp"
 #include "messages/features.hpp"
 #include "troupe/assert.hpp"
 
@@ -73,6 +74,7 @@ void complete(command& row) {
     row.since = std::max(row.since, feature::call_entries);
   row.categories = categories_of(row);
   row.reading = reading_of(row);
+  row.cost = cost_class_of(row);
 }
 
 void adopt(command& container, command& subcommand) {

@@ -1,5 +1,6 @@
 #include "app/connection/authorization.hpp"
 
+#include "app/commands/limit_errors.hpp"
 #include "app/node/client_reports.hpp"
 
 namespace troupe::resp {
@@ -121,7 +122,7 @@ dispatch_result deny(const connection_call& c, std::string_view error) {
   if (c.row.name != "exec")
     return c.reject(error);
   c.connection.discard_transaction();
-  return c.reject("EXECABORT Transaction discarded because of: " + std::string{error});
+  return c.reject(std::string{commands::transaction_discarded} + std::string{error});
 }
 
 /// Returns nothing once the node knows the users as well as it can.

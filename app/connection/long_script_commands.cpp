@@ -1,5 +1,6 @@
 #include "app/connection/long_script_commands.hpp"
 
+#include "app/commands/limit_errors.hpp"
 #include "app/commands/scripts/function_statistics.hpp"
 #include "app/commands/slot_rules.hpp"
 #include "app/connection/refusals.hpp"
@@ -123,7 +124,7 @@ std::optional<dispatch_result> refuse_behind_script(const connection_call& c) {
   if (c.row.name != "exec")
     return c.reject(error);
   c.connection.discard_transaction();
-  return c.reject("EXECABORT Transaction discarded because of: " + error);
+  return c.reject(std::string{commands::transaction_discarded} + error);
 }
 
 std::optional<dispatch_result> kill_scripts(const connection_call& c) {

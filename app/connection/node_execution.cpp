@@ -1,5 +1,6 @@
 #include "app/connection/node_execution.hpp"
 
+#include "app/commands/limit_errors.hpp"
 #include "app/connection/level_commands.hpp"
 #include "app/connection/subscription_commands.hpp"
 #include "app/node/reply_order.hpp"
@@ -129,13 +130,16 @@ dispatch_result execute_at_node(connection_call& c) {
 }
 
 std::string run_node_handler(connection_state& connection, const commands::command& row, command_words arguments,
-                             bool is_queued, std::size_t most_bytes) {
+                             bool is_queued, std::size_t most_bytes, bool follows_writes) {
   const auto* status = connection.status.value_or(nullptr);
   if (row.has(needs_status) && status == nullptr)
     return error_reply(refusal_text(refusal::stopped, false));
+  const auto error_at_limit = [&](std::string_view text) {
+    return error_reply(std::string{text}.append(follows_writes ? commands::writes_have_run : ""));
+  };
   // These take another command as their arguments, and walk it once.
   if (arguments.size() > most_node_arguments && !row.name.starts_with("command|getkeys") && row.name != "acl|dryrun")
-    return error_reply("ERR this command takes 16384 arguments at most; send fewer at a time");
+    return error_at_limit("ERR this command takes 16384 arguments at most; send fewer at a time");
   const auto own_limit = most_node_reply_bytes + entry_encoder::encoded_bytes(arguments);
   connection.publish_usage();
   std::string reply;
@@ -150,8 +154,8 @@ std::string run_node_handler(connection_state& connection, const commands::comma
   try {
     (row.run_queued != nullptr ? row.run_queued : std::get<commands::node_handler>(row.run))(call);
   } catch (const commands::reply_too_large&) {
-    reply = error_reply(most_bytes < own_limit ? commands::read_too_large
-                                               : "ERR the reply would exceed the limit of 16 MiB; ask for less");
+    reply = error_at_limit(most_bytes < own_limit ? commands::read_too_large
+                                                  : "ERR the reply would exceed the limit of 16 MiB; ask for less");
   }
   connection.node.slice.spend(row.has(fast) ? time_slice::least_work + reply.size() : time_slice::quantum);
   return reply;

@@ -16,7 +16,7 @@ namespace troupe::resp {
 /// A row with `needs_status` needs `connection_state::status`.
 [[nodiscard]] std::string run_node_handler(connection_state& connection, const commands::command& row,
                                            command_words arguments, bool is_queued,
-                                           std::size_t most_bytes = kv::max_answer_bytes);
+                                           std::size_t most_bytes = kv::max_answer_bytes, bool follows_writes = false);
 
 /// Starts the preparation that sets `connection_state::status`.
 [[nodiscard]] dispatch_result fetch_status(connection_state& connection);

@@ -87,6 +87,8 @@ protected:
       error_ = std::move(error);
   }
 
+  [[nodiscard]] bool fits(std::string_view array) const { return items_.size() + array.size() <= kv::max_answer_bytes; }
+
   /// Adds the elements of an array to `items_`.
   void add_items(std::string_view array) {
     count_ += take_number_line(array);
@@ -223,6 +225,8 @@ public:
     take_number_line(answer);
     take_number_line(answer);
     const auto hash = kv::hash_at(kv::cursor_form::prefix, take_number_line(answer));
+    if (count_ > 0 && next_ != began_at_ && !fits(answer)) // The next call begins with this shard.
+      return left_.clear();
     add_items(answer);
     arguments_[1] = std::to_string(hash);
     if (hash != 0)

@@ -26,9 +26,11 @@ std::vector<std::string_view> words_of(const queued_node_command& queued) {
 /// Many of them take several time slices.
 class pending_exec final : public pending_command {
 public:
-  pending_exec(std::vector<queued_node_command> queued, std::uint64_t sequence, const node_status* status)
-      : queued_{std::move(queued)}, sequence_{sequence}, status_{status != nullptr ? std::optional{*status}
-                                                                                   : std::nullopt} {}
+  pending_exec(std::vector<queued_node_command> queued, std::uint64_t sequence, bool has_writes,
+               const node_status* status)
+      : queued_{std::move(queued)}, sequence_{sequence}, has_writes_{has_writes}, status_{status != nullptr
+                                                                                              ? std::optional{*status}
+                                                                                              : std::nullopt} {}
 
   output step(const event& what, connection_state& connection) override {
     if (const auto* answer = std::get_if<answered>(&what)) {
@@ -69,7 +71,7 @@ private:
     }
     const auto arguments = words_of(queued);
     const auto room = kv::max_answer_bytes - std::min(kv::max_answer_bytes, whole_.size() + rest_.size());
-    const auto own = run_node_handler(connection, *queued.row, arguments, true, room);
+    const auto own = run_node_handler(connection, *queued.row, arguments, true, room, has_writes_);
     if (connection.client.walk)
       return false;
     whole_ += own.empty() ? reply::ok : own; // CLIENT REPLY OFF has no reply, and an array has no place for that.
@@ -91,6 +93,7 @@ private:
 
   std::vector<queued_node_command> queued_;
   std::uint64_t sequence_;
+  bool has_writes_;
   std::optional<node_status> status_; ///< As it was at EXEC, if a command needs it.
   std::string from_store_;
   std::string_view rest_; ///< Of `from_store_`.
@@ -170,7 +173,7 @@ std::unique_ptr<pending_command> await_exec(connection_state& connection) {
     return nullptr;
   connection.pending_bytes = connection.multi.memory_bytes();
   return std::make_unique<pending_exec>(std::move(queued), connection.requests.replies().next_sequence() - 1,
-                                        connection.status.value_or(nullptr));
+                                        connection.multi.has_writes(), connection.status.value_or(nullptr));
 }
 
 dispatch_result exec(connection_call& c) {

@@ -49,6 +49,14 @@ struct machine_clock {
   }
 };
 
+/// A limit of Troupe's own that has ended a command, before that changed anything.
+enum class passed_limit : std::uint8_t {
+  none,
+  reply_size,
+  reply_memory, ///< Of this node alone.
+  other         ///< The command's error names it.
+};
+
 /// What holds for the command that is being executed. Nothing of it is replicated.
 struct apply_context {
   std::int64_t asked_at = 0; ///< A query's time by the clock of the node that asks, in milliseconds. 0 for an entry.
@@ -90,6 +98,9 @@ struct apply_context {
   bool lacks_room = false; ///< That bound has refused a command of the entry.
   /// The last command was refused for memory or for an import, and has changed nothing. Its caller resets this.
   bool is_refused = false;
+  passed_limit passed = passed_limit::none; ///< Of the last command. Its caller resets this, too.
+  /// Takes the size of the values in a reply, which then lacks them. Only a trial sets it.
+  std::uint64_t* skipped_reply_bytes = nullptr;
   const memory_gauge* memory_before = nullptr; ///< Bounds the replies that only this replica builds.
   /// Takes the hits and misses of reads. Null: nobody counts them.
   read_log* reads = nullptr;

@@ -44,6 +44,20 @@ public:
     may_travel_ = may_travel;
   }
 
+  /// Makes `bulk` add its bytes to `skipped` instead of the string. They still count towards the limit.
+  void skip_bulks(std::uint64_t* skipped) { skipped_ = skipped; }
+  /// Returns the limit that the writer began with.
+  [[nodiscard]] std::size_t limit() const { return limit_; }
+
+  /// Returns the bytes of a line such as `*12`, and those that `bulk` writes for so many bytes.
+  [[nodiscard]] static constexpr std::size_t header_bytes(std::uint64_t number) {
+    std::size_t bytes = 4;
+    for (; number >= 10; number /= 10)
+      ++bytes;
+    return bytes;
+  }
+  [[nodiscard]] static constexpr std::size_t bulk_bytes(std::size_t size) { return header_bytes(size) + size + 2; }
+
   void ok() { *out_ += reply::ok; }
   /// A line without line ends.
   void status(std::string_view text) { reply::append_status(*out_, text); }
@@ -54,6 +68,8 @@ public:
   void integer(int value) { reply::append_integer(*out_, value); }
   void bulk(std::string_view bytes) {
     require_room(bytes.size());
+    if (skipped_ != nullptr) [[unlikely]]
+      return skip(bulk_bytes(bytes.size()));
     require_memory(bytes.size());
     reply::append_bulk(*out_, bytes);
   }
@@ -95,6 +111,11 @@ public:
   }
 
 private:
+  void skip(std::size_t bytes) {
+    *skipped_ += bytes;
+    end_ -= std::min(end_, bytes);
+  }
+
   void require_memory(std::size_t bytes) {
     if (const auto size = out_->size() + shared_bytes_ + bytes; size > measured_bytes_) [[unlikely]]
       measure(size);
@@ -120,6 +141,8 @@ private:
   bool may_travel_ = false;
   std::size_t shared_bytes_ = 0;
   std::size_t begin_ = out_->size();
+  std::size_t limit_ = end_ - begin_;
+  std::uint64_t* skipped_ = nullptr;
   std::size_t measured_bytes_ = begin_ + (std::size_t{1} << 20);
 };
 

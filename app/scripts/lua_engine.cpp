@@ -171,7 +171,8 @@ private:
       throw script_stopped{std::string{commands::script_lacks_memory}};
     compile({digest, c_[2]});
     if (!cache({digest, c_[2]}, kv::source_origin::script_load))
-      commands::call::refuse("ERR the cached scripts would exceed 64 MiB; use EVAL, or make room with SCRIPT FLUSH");
+      commands::call::refuse_at_limit(
+          "ERR the cached scripts would exceed 64 MiB; use EVAL, or make room with SCRIPT FLUSH");
     return bulk_reply(digest);
   }
 
@@ -249,7 +250,7 @@ private:
         commands::call::refuse("ERR Library '" + name + "' already exists");
       bytes += rows.emplace(name, row_of(name, code)).first->second.size();
       if (bytes > kv::script_catalog::most_bytes)
-        commands::call::refuse("ERR the libraries would exceed 64 MiB; make room with FUNCTION DELETE");
+        commands::call::refuse_at_limit("ERR the libraries would exceed 64 MiB; make room with FUNCTION DELETE");
     }
     std::set<std::string> names;
     for (const auto& [name, row] : rows)
@@ -305,6 +306,8 @@ public:
         reply = lua_command{c, request, *user.lua, host, options_.cache_bytes}.run();
     } catch (const commands::refused& why) {
       reply::append_error(reply, why.text);
+      if (why.is_limit)
+        c.all.context().passed = kv::passed_limit::other;
     } catch (const script_stopped& why) {
       stopped = why.error;
     } catch (const std::bad_alloc&) {

@@ -1,5 +1,6 @@
 #include "app/scripts/script_commands.hpp"
 
+#include "app/commands/limit_errors.hpp"
 #include "app/commands/slot_rules.hpp"
 #include "app/kv/hash.hpp"
 #include "app/protocol/integer.hpp"
@@ -165,12 +166,17 @@ void script_commands::execute_in_store(const commands::command& row, command_wor
   rest();
   auto& context = outer_.all.context();
   const auto effects_before = request_.effects.steps().size();
+  const auto reply_before = reply.size();
   context.is_refused = false;
+  context.passed = kv::passed_limit::none;
   request_.effects.execute(row, header, arguments, reply);
   request_.is_refused = request_.is_refused || context.is_refused;
   request_.has_written = request_.has_written || (!context.is_refused && !row.is_pure_read());
   if (const auto effects = request_.effects.steps().size(); std::bit_width(effects) > std::bit_width(effects_before))
     static_cast<void>(take_memory(2 * effects, 0)); // Their buffer doubles.
+  if (context.passed != kv::passed_limit::none && outer_.has_level(feature::whole_transactions))
+    size_error_ = commands::limit_error(context.passed, row, std::string_view{reply}.substr(reply_before),
+                                        commands::most_script_reply_bytes);
   if (context.lacks_room || (context.account != nullptr && outer_.all.is_over_budget()))
     size_error_ = row.is_pure_read() ? commands::script_lacks_memory : commands::script_exceeds_budget;
   pulse();

@@ -1,6 +1,7 @@
 #include "app/store/effects.hpp"
 
 #include "app/commands/growth.hpp"
+#include "app/commands/limit_errors.hpp"
 #include "app/commands/scripts/script_runner.hpp"
 #include "app/kv/fork_budget.hpp"
 #include "app/kv/sequence.hpp"
@@ -8,6 +9,7 @@
 #include "messages/features.hpp"
 #include "messages/memory_account.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/phrases.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -22,8 +24,6 @@ namespace {
 constexpr std::string_view denial_mark = "?denied";
 constexpr std::string_view precondition_failed =
     "TRYAGAIN the script met another state than the replicas have; nothing was done; please report this bug";
-constexpr std::string_view waited_too_long =
-    "BUSY this script has waited too long behind other scripts; nothing was done, try again later";
 constexpr std::size_t step_number_bytes = 8;
 /// So many more copies are made on the way through the log.
 constexpr std::size_t copies_of_effects = 5;
@@ -69,6 +69,12 @@ struct request_parts {
     user = parts.next();
     entry = parts.rest();
     wishes = take_wishes(entry);
+  }
+
+  /// Returns the entry of the command or transaction, without TROUPE.ONCE.
+  [[nodiscard]] std::string_view unwrapped() const {
+    kv::command_reader parts{entry};
+    return parts.code() == kv::opcode::once && parts.next() ? parts.rest() : entry;
   }
 
   std::optional<std::string_view> user;
@@ -123,17 +129,18 @@ std::string without_watched_keys(std::string_view transaction) {
   return rest;
 }
 
-evaluation aborted(kv::databases& all, std::string_view error, std::int64_t held_up = 0) {
+evaluation aborted(kv::databases& all, std::string_view error, std::int64_t held_up = 0,
+                   std::string_view wrapper = {}) {
   std::string reply;
   reply::append_error(reply, error);
   effect_log nothing{all};
   nothing.add_reply(reply);
-  return {effects_entry({}, {}, nothing, held_up), true};
+  return {effects_entry({}, wrapper, nothing, held_up), true};
 }
 
 /// Returns what the reply to a script's command may take. A write may end there, so all replicas need the same bound.
 std::size_t most_inner_reply_bytes(kv::databases& all) {
-  return has_feature(all.context().level, feature::long_scripts) ? std::size_t{256} << 20 : kv::max_answer_bytes;
+  return has_feature(all.context().level, feature::long_scripts) ? most_script_reply_bytes : kv::max_answer_bytes;
 }
 
 /// Executes a step that is no reply.
@@ -209,7 +216,7 @@ public:
     const kv::fork_budget::enforcement in_engine{false};
     const auto reply = engine_.run(c, request_);
     if (is_budget_spent()) // No later command of a transaction may meet a value that was changed in part.
-      throw script_aborted{std::string{script_exceeds_budget}};
+      throw fork_abandoned{};
     if (!request_.memory.take(2 * reply.size()))
       throw script_aborted{std::string{script_lacks_memory}, true};
     if (std::exchange(request_.is_refused, false) && reply.starts_with('-'))
@@ -218,6 +225,8 @@ public:
     request_.effects.add_reply(reply);
     write_script_reply(c, reply);
   }
+
+  void abort_at_leader(const std::string& error) override { throw script_aborted{error, true}; }
 
   std::string refusal; ///< The error of a script that was refused, and has not made a result of that.
 
@@ -345,10 +354,8 @@ std::string script_request::too_large() const {
 
 // A SCRIPT LOAD in a transaction may bring the code for a later call.
 bool has_first_call(const kv::script_catalog& own, script_engine& engine, std::string_view content) try {
-  kv::command_reader parts{request_parts{content}.entry};
-  auto code = parts.code();
-  if (code == kv::opcode::once && parts.next())
-    code = parts.code();
+  kv::command_reader parts{request_parts{content}.unwrapped()};
+  const auto code = parts.code();
   const auto is_first = [&](const read_call& each) { return engine.is_first_call(each.arguments, own, nullptr); };
   if (code == kv::opcode::call) {
     const auto call = call_of(parts.rest());
@@ -369,7 +376,7 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   if (!asked.user || (!is_wrapper(entry) && !starts_with_code(entry, kv::opcode::call)))
     return aborted(fork.all, "ERR command could not be decoded; nothing was done");
   if (limits.is_overdue) // Nothing has run, so the fork stays of use.
-    return {aborted(fork.all, waited_too_long).content};
+    return {aborted(fork.all, phrases::script_waited_too_long).content};
   const bool is_long_level = has_feature(fork.all.context().level, feature::long_scripts);
   const auto precondition = precondition_of(fork);
   script_request request{*asked.user, fork.users,           microseconds,
@@ -395,18 +402,28 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
     budget.emplace(account->entry_room() + spare_copied_bytes);
   recording_runner runner{engine, request};
   const scoped_value in_use{fork.all.context().scripts, &runner};
+  const bool is_whole = has_feature(fork.all.context().level, feature::whole_transactions)
+      && starts_with_code(asked.unwrapped(), kv::opcode::exec);
+  const auto abort = [&](std::string_view error, bool is_limit = true) {
+    const auto held_up = is_long_level ? time_held_up(request, false) : 0;
+    if (!is_whole)
+      return aborted(fork.all, error, held_up);
+    return aborted(fork.all, std::string{is_limit ? transaction_discarded : ""}.append(error), held_up,
+                   static_cast<char>(kv::opcode::exec) + without_commands(asked.unwrapped().substr(1)));
+  };
   try {
     std::string answer;
     const auto changes_before = fork.all.shared().changes - fork.all.shared().expired_keys;
     fork.execute(entry, answer);
     if (fork.all.is_over_budget() || is_budget_spent())
-      throw script_aborted{std::string{script_exceeds_budget}};
+      return abort(script_exceeds_budget);
+    if (is_whole && fork.all.shared().is_full && !runner.refusal.empty())
+      return abort(runner.refusal);
     // A refusal is no result, so the session must not store it.
     if (starts_with_code(entry, kv::opcode::once) && !runner.refusal.empty() && !request.has_written
         && fork.all.shared().changes - fork.all.shared().expired_keys == changes_before
         && !TROUPE_MUTANT(once_stores_refusal))
-      throw script_aborted{(answer.starts_with('*') ? "EXECABORT Transaction discarded because of: " : "")
-                           + runner.refusal};
+      throw script_aborted{std::string{answer.starts_with('*') ? transaction_discarded : ""} + runner.refusal};
     if (!request.memory.take(copies_of_effects * request.effects.steps().size()))
       throw script_aborted{std::string{script_lacks_memory}, true};
     // A call that has not reached its script is its own wrapper. Replicas refuse it as the fork did.
@@ -424,11 +441,11 @@ evaluation evaluate_request(const effect_target& fork, script_engine& engine, st
   } catch (const script_aborted& why) {
     if (why.is_limit)
       engine.report_limit(request, why.error);
-    return aborted(fork.all, why.error, is_long_level ? time_held_up(request, false) : 0);
+    return abort(why.error, why.is_limit);
   } catch (const fork_abandoned&) {
-    return aborted(fork.all, script_exceeds_budget, is_long_level ? time_held_up(request, false) : 0);
+    return abort(script_exceeds_budget);
   } catch (const std::bad_alloc&) {
-    return aborted(fork.all, script_lacks_memory, is_long_level ? time_held_up(request, false) : 0);
+    return abort(script_lacks_memory);
   } catch (const unknown_entry&) {
     return aborted(fork.all, "ERR the leader does not know a command of this request; nothing was done");
   }
@@ -446,7 +463,10 @@ bool apply_effects(const effect_target& store, std::string_view content, std::st
   if (!scripts
       || (wrapper->empty() ? *scripts != 1 : !is_wrapper(*wrapper) && !starts_with_code(*wrapper, kv::opcode::call)))
     return false;
-  if (precondition->empty() && (!wrapper->empty() || !kv::command_reader{parts}.next()->starts_with('r')))
+  const bool ends_watches = precondition->empty() && starts_with_code(*wrapper, kv::opcode::exec)
+      && has_feature(store.all.context().level, feature::whole_transactions);
+  if (precondition->empty()
+      && ((!wrapper->empty() && !ends_watches) || !kv::command_reader{parts}.next()->starts_with('r')))
     return false;
   if (!precondition->empty() && *precondition != precondition_of(store)) {
     reply::append_error(out, precondition_failed);
@@ -465,7 +485,9 @@ bool apply_effects(const effect_target& store, std::string_view content, std::st
   const scoped_value unbounded{store.all.context().most_live_bytes, kv::apply_context::no_bound};
   repeating_runner runner{parts, store.keys};
   const scoped_value in_use{store.all.context().scripts, &runner};
-  if (wrapper->empty())
+  if (std::string unused; ends_watches)
+    store.execute(*wrapper, unused);
+  if (wrapper->empty() || ends_watches)
     out += runner.next(store.all);
   else
     store.execute(*wrapper, out);

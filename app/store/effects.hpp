@@ -19,6 +19,8 @@
 ///
 ///     e  u64 room, a digest and its source, cached by EVAL     p  the same by SCRIPT LOAD
 ///     w  u64 milliseconds for which the request holds up the log
+///
+/// From feature level 5 on, an aborted transaction keeps a wrapper without commands, which ends its watches.
 #pragma once
 
 #include "app/commands/call.hpp"
@@ -50,6 +52,9 @@ inline constexpr std::string_view not_evaluated = "ERR the leader gave up on thi
 /// Answers a script whose writes do not fit into the room of its entry.
 inline constexpr std::string_view script_exceeds_budget =
     "OOM command not allowed when used memory > 'maxmemory'. The script's writes do not fit; nothing was done";
+
+/// The limit of the reply to a script's command, from `feature::long_scripts` on.
+inline constexpr std::size_t most_script_reply_bytes = std::size_t{256} << 20;
 
 /// A command that ACL rules have denied to a script.
 struct script_denial {

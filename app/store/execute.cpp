@@ -2,6 +2,7 @@
 
 #include "app/commands/call.hpp"
 #include "app/commands/growth.hpp"
+#include "app/commands/limit_errors.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/sequence.hpp"
@@ -35,8 +36,7 @@ std::string words_of(const call_header& header) {
 
 /// Runs a write, and adds what it spends to `work`. Reads do not count, since most replicas skip them.
 void run_in_transaction(const command& row, call& present, std::uint64_t& work) {
-  constexpr std::uint64_t most_work = std::uint64_t{4} << 30;
-  if (work > most_work)
+  if (work > call::most_transaction_work)
     present.forbid_work();
   try {
     std::get<store_handler>(row.run)(present);
@@ -66,6 +66,15 @@ void note_use_of_keys(const kv::keyspace& in, const command& row, command_words 
 void refuse_for_now(kv::databases& all, std::string& out, std::string_view error) {
   all.context().is_refused = true;
   reply::append_error(out, error);
+}
+
+// A write builds its reply before it changes anything. Sessions in released logs have stored the older words.
+std::string large_reply_error(const command& row, feature_level level) {
+  if (!row.is_write())
+    return std::string{read_too_large};
+  return has_feature(level, feature::whole_transactions)
+      ? limit_error(kv::passed_limit::reply_size, row)
+      : "ERR the reply would exceed the limit of 48 MiB; some of it may have been carried out";
 }
 
 /// Has `keyspace::find` count one command's hits and misses, at the one replica that answers it.
@@ -198,7 +207,7 @@ void execute(kv::databases& all, const call_header& header, command_words argume
   const bool was_no_touch = std::exchange(all.context().is_no_touch, header.is_no_touch);
   const auto own_level = all.context().level;
   if (!is_entry && has_feature(all.context().promised_level, feature::redis_7_2))
-    all.context().level = std::max(own_level, feature::redis_7_2);
+    all.context().level = std::max(own_level, all.context().promised_level);
   execute(all, row, header, arguments, is_entry, out, most_bytes, may_wait);
   all.context().level = own_level;
   all.context().is_no_touch = was_no_touch;
@@ -230,6 +239,7 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
   try {
     call present{arguments, all, header.database, reply_writer{out, header.resp3, most_bytes}, header.seed.value_or(0),
                  may_wait};
+    present.reply.skip_bulks(all.context().skipped_reply_bytes);
     if (row.is_pure_read() && !may_wait && (!all.context().is_reply_replicated || all.context().is_in_script))
       present.reply.guard_by(all.context().memory_before,
                              (is_entry || all.context().is_shard) && !all.context().is_in_script);
@@ -251,17 +261,18 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
   } catch (const refused& why) {
     out.resize(before);
     reply::append_error(out, why.text);
+    if (why.is_limit)
+      all.context().passed = kv::passed_limit::other;
   } catch (const reply_lacks_memory&) {
     if (all.context().is_in_script)
       all.context().lacks_room = true; // That undoes the script.
     out.resize(before);
-    reply::append_error(out, "OOM the node has too little memory left for this reply; ask for less");
+    reply::append_error(out, std::string{read_lacks_memory} + "; ask for less");
+    all.context().passed = kv::passed_limit::reply_memory;
   } catch (const reply_too_large&) {
     out.resize(before);
-    reply::append_error(out,
-                        row.is_write()
-                            ? "ERR the reply would exceed the limit of 48 MiB; some of it may have been carried out"
-                            : read_too_large);
+    reply::append_error(out, large_reply_error(row, all.context().level));
+    all.context().passed = kv::passed_limit::reply_size;
   }
   note_reads(all, row, arguments);
   if (!is_entry && all.is_in_doubt()) {

@@ -35,6 +35,7 @@ inline constexpr std::size_t most_header_bytes = 72;
 void append_call(std::string& out, const call_header& header, std::span<const std::string_view> arguments);
 
 inline constexpr std::string_view read_too_large = "ERR the reply would exceed the limit of 48 MiB; ask for less";
+inline constexpr std::string_view read_lacks_memory = "OOM the node has too little memory left for this reply";
 
 /// Begins the answer to a query that must go through the log, because a key may have expired. The query follows.
 inline constexpr std::string_view ask_through_log = "?log\r\n";

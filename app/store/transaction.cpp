@@ -1,11 +1,13 @@
 #include "app/store/transaction.hpp"
 
 #include "app/commands/call.hpp"
-#include "app/commands/growth.hpp"
+#include "app/commands/limit_errors.hpp"
+#include "app/commands/scripts/script_runner.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/protocol/reply_writer.hpp"
 #include "app/store/execute.hpp"
+#include "app/store/transaction_limits.hpp"
 #include "messages/features.hpp"
 #include "messages/mutant_names.hpp"
 
@@ -47,47 +49,75 @@ void end_watch(kv::databases& all, std::string_view words) {
                                  kv::ordered_at(words.substr(2)));
 }
 
-bool makes_sense(std::string_view words) {
-  if (words.empty())
-    return false;
-  switch (words.front()) {
-  case of_watched: return words.size() >= watched_head_bytes && watched_database(words) < kv::databases::count;
-  case of_answered: return words.size() > 1;
-  case of_call: {
-    const auto call = call_of(words.substr(1));
-    if (call)
-      static_cast<void>(command_of(call->arguments)); // Throws before any command has run.
-    return call.has_value();
+/// The parts of a transaction's entry. They point into its content.
+class decoded_transaction {
+public:
+  decoded_transaction() = default;
+  decoded_transaction(const decoded_transaction&) = delete;
+  decoded_transaction& operator=(const decoded_transaction&) = delete;
+
+  /// Returns false if `content` is malformed. Throws `unknown_entry`, so before any command has run.
+  [[nodiscard]] bool read(std::string_view content) {
+    kv::command_reader parts{content};
+    const auto protocol = parts.next();
+    resp3 = protocol == "3";
+    if ((!resp3 && protocol != "2") || !reserve(parts))
+      return false;
+    while (const auto each = parts.next())
+      if (!add(*each))
+        return false;
+    return true;
   }
-  default: return false;
+
+  bool resp3 = false;
+  std::vector<std::string_view> watched;
+  std::vector<transaction_step> steps;
+
+private:
+  // The steps point into `words_`, which therefore must not grow.
+  bool reserve(kv::command_reader parts) {
+    std::size_t count = 0;
+    std::size_t words = 0;
+    for (; const auto each = parts.next(); ++count)
+      if (each->starts_with(of_call))
+        for (kv::command_reader call{each->substr(1)}; call.next();)
+          ++words;
+    steps.reserve(count);
+    words_.reserve(words);
+    return parts.ended();
   }
-}
+
+  bool add(std::string_view part) {
+    if (part.starts_with(of_watched)) {
+      watched.push_back(part);
+      return part.size() >= watched_head_bytes && watched_database(part) < kv::databases::count;
+    }
+    if (part.starts_with(of_answered)) {
+      steps.push_back({nullptr, part.substr(1)});
+      return part.size() > 1;
+    }
+    return part.starts_with(of_call) && add_call(kv::command_reader{part.substr(1)});
+  }
+
+  bool add_call(kv::command_reader call) {
+    const auto head = call.next();
+    if (!head || !header_of(*head))
+      return false;
+    const auto first = words_.size();
+    while (const auto each = call.next())
+      words_.push_back(*each);
+    const auto arguments = command_words{words_}.subspan(first);
+    if (!call.ended() || arguments.empty())
+      return false;
+    steps.push_back({&command_of(arguments), *head, arguments});
+    return true;
+  }
+
+  std::vector<std::string_view> words_;
+};
 
 std::size_t budget_beside(std::size_t reply_bytes) {
   return kv::max_answer_bytes - std::min(kv::max_answer_bytes, reply_bytes);
-}
-
-/// Returns whether the entry has budget for all commands. The leader has decided that for a transaction with scripts.
-bool transaction_fits(kv::databases& all, std::span<const std::string_view> commands) {
-  if (all.context().account == nullptr || all.context().scripts != nullptr
-      || TROUPE_MUTANT(unbounded_transaction_growth))
-    return true;
-  std::vector<read_call> calls;
-  for (const auto each : commands)
-    if (auto call = each.front() == of_call ? call_of(each.substr(1)) : std::nullopt)
-      calls.push_back(std::move(*call));
-  std::vector<planned_write> writes;
-  for (const auto& each : calls)
-    if (const auto& row = command_of(each.arguments); row.is_write() && check_arguments(row, each.arguments).empty())
-      writes.push_back({&row, each.header.database, each.arguments});
-  return fit_together(all, writes, [&](kv::databases& trial) {
-    std::uint64_t work = 0;
-    trial.context().transaction_work = &work;
-    std::string unused;
-    for (auto each = calls.begin(); each != calls.end() && !trial.is_over_budget(); ++each, unused.clear())
-      execute(trial, each->header, each->arguments, true, unused);
-    trial.context().transaction_work = nullptr;
-  });
 }
 
 /// Where the replies of a transaction's reads are. The writes ignore their size, since most replicas skip them.
@@ -123,6 +153,82 @@ private:
   std::size_t bytes_ = 0;
 };
 
+/// Executes the commands of a transaction that may run, and appends their replies.
+class transaction_run {
+public:
+  transaction_run(kv::databases& all, std::span<const transaction_step> steps, std::string& out)
+      : all_{all}, context_{all.context()}, steps_{steps}, out_{out} {}
+
+  void run() {
+    const bool was_replicated = context_.is_reply_replicated;
+    context_.is_reply_replicated = was_replicated || !runs_reads_apart_;
+    context_.transaction_work = runs_reads_apart_ ? &work_ : nullptr;
+    bool has_refusal = false;
+    bool has_written = false;
+    reply::append_array(out_, steps_.size());
+    for (const auto& each : steps_) {
+      if (each.row == nullptr) {
+        out_ += each.head;
+        continue;
+      }
+      is_whole_ ? run_as_part_of_whole(each) : run_within_what_is_left(each);
+      has_refusal = has_refusal || context_.is_refused;
+      has_written = has_written || (!each.row->is_pure_read() && !context_.is_refused);
+    }
+    context_.is_refused = has_refusal && !has_written;
+    context_.is_reply_replicated = was_replicated;
+    context_.transaction_work = nullptr;
+    reads_.fit(out_, budget_beside(out_.size() - begin_ - reads_.bytes()));
+  }
+
+private:
+  /// Returns the command's reply.
+  std::string_view run(const transaction_step& step, std::size_t most_bytes) {
+    const auto at = out_.size();
+    const auto position = static_cast<std::size_t>(&step - steps_.data());
+    if (context_.keys != nullptr)
+      context_.keys->set_position(position);
+    context_.is_refused = false;
+    context_.passed = kv::passed_limit::none;
+    execute(all_, step.header(), step.arguments, !TROUPE_MUTANT(partial_transaction) || position == 0, out_,
+            most_bytes);
+    return std::string_view{out_}.substr(at);
+  }
+
+  // Each command has the limit that it had in the trial, so none fails now. A script's reply has its own limit.
+  void run_as_part_of_whole(const transaction_step& step) {
+    const auto& row = *step.row;
+    const auto own = run(step, row.has(local_reply) ? reply_writer::no_limit : kv::max_answer_bytes);
+    if (context_.scripts != nullptr)
+      if (auto error = meter_.add(row, context_.passed, own, row.has(evaluated) ? 0 : own.size()); !error.empty())
+        context_.scripts->abort_at_leader(error);
+    if (context_.passed == kv::passed_limit::reply_memory) {
+      out_.resize(out_.size() - own.size());
+      reply::append_error(out_, std::string{read_lacks_memory}.append(writes_have_run));
+    }
+  }
+
+  void run_within_what_is_left(const transaction_step& step) {
+    const bool is_apart = runs_reads_apart_ && step.row->is_pure_read();
+    const auto at = out_.size();
+    const auto own = run(step, budget_beside(at - begin_ - (is_apart ? 0 : reads_.bytes())));
+    if (is_apart)
+      reads_.add(at, own.size());
+  }
+
+  kv::databases& all_;
+  kv::apply_context& context_;
+  std::span<const transaction_step> steps_;
+  std::string& out_;
+  std::size_t begin_ = out_.size();
+  bool is_whole_ = runs_whole(steps_, context_.level);
+  /// Below the level, a read's reply takes budget from later writes. So every replica has to build it.
+  bool runs_reads_apart_ = has_feature(context_.level, feature::limited_work);
+  std::uint64_t work_ = 0;
+  read_replies reads_;
+  reply_meter meter_;
+};
+
 } // namespace
 
 void append_transaction(std::string& out, bool resp3, std::span<const watched_key> watched,
@@ -138,85 +244,42 @@ void append_transaction(std::string& out, bool resp3, std::span<const watched_ke
 }
 
 std::optional<read_transaction> transaction_of(std::string_view content) {
-  auto parts = kv::command_reader{content};
-  const auto protocol = parts.next();
-  if (protocol != "2" && protocol != "3")
+  decoded_transaction decoded;
+  if (!decoded.read(content))
     return std::nullopt;
-  read_transaction found{.resp3 = protocol == "3"};
-  while (const auto each = parts.next()) {
-    if (!makes_sense(*each))
-      return std::nullopt;
-    found.has_watched_keys = found.has_watched_keys || each->front() == of_watched;
-    found.has_answers = found.has_answers || each->front() == of_answered;
-    if (auto call = each->front() == of_call ? call_of(each->substr(1)) : std::nullopt)
-      found.calls.push_back(std::move(*call));
-  }
-  return parts.ended() ? std::optional{std::move(found)} : std::nullopt;
+  read_transaction found{.resp3 = decoded.resp3, .has_watched_keys = !decoded.watched.empty()};
+  for (const auto& each : decoded.steps)
+    if (each.row == nullptr)
+      found.has_answers = true;
+    else
+      found.calls.push_back({each.header(), {each.arguments.begin(), each.arguments.end()}});
+  return found;
 }
 
 bool execute_transaction(kv::databases& all, std::string_view content, std::string& out) {
-  auto parts = kv::command_reader{content};
-  const auto protocol = parts.next();
-  if (protocol != "2" && protocol != "3")
+  decoded_transaction decoded;
+  if (!decoded.read(content))
     return false;
-  std::vector<std::string_view> steps;
-  while (const auto each = parts.next())
-    steps.push_back(*each);
-  if (!parts.ended() || !std::all_of(steps.begin(), steps.end(), makes_sense))
-    return false;
-  reply_writer reply{out, protocol == "3"};
-  const auto commands =
-      std::stable_partition(steps.begin(), steps.end(), [](auto each) { return each[0] == of_watched; });
-  const bool has_conflict = std::any_of(steps.begin(), commands, [&](auto each) { return has_changed(all, each); });
-  std::for_each(steps.begin(), commands, [&](auto each) { end_watch(all, each); });
+  const bool has_conflict = std::ranges::any_of(decoded.watched, [&](auto each) { return has_changed(all, each); });
+  for (const auto each : decoded.watched)
+    end_watch(all, each);
   if (has_conflict) {
-    reply.null_array();
-    return true;
-  }
-  const auto needs_memory = [](auto each) {
-    return each[0] == of_call && command_of(call_of(each.substr(1))->arguments).takes_memory();
-  };
-  if ((all.shared().is_full && std::any_of(commands, steps.end(), needs_memory))
-      || !transaction_fits(all, std::span<const std::string_view>{commands, steps.end()})) {
-    reply.error(std::string{"EXECABORT Transaction discarded because of: "}.append(out_of_memory));
+    reply_writer{out, decoded.resp3}.null_array();
+  } else if (const auto error = why_discarded(all, decoded.steps); !error.empty()) {
+    reply::append_error(out, std::string{transaction_discarded} + error);
     all.context().is_refused = true;
-    return true;
+  } else {
+    transaction_run{all, decoded.steps, out}.run();
   }
-  // Below the level, a read's reply takes budget from later writes. So every replica has to build it.
-  const bool runs_reads_apart = has_feature(all.context().level, feature::limited_work);
-  const bool is_reply_replicated = all.context().is_reply_replicated;
-  all.context().is_reply_replicated = is_reply_replicated || !runs_reads_apart;
-  std::uint64_t work = 0;
-  all.context().transaction_work = runs_reads_apart ? &work : nullptr;
-  const auto begin = out.size();
-  read_replies reads;
-  bool has_refusal = false;
-  bool has_written = false;
-  reply.array(static_cast<std::uint64_t>(steps.end() - commands));
-  for (auto each = commands; each != steps.end(); ++each) {
-    const auto call = each->front() == of_call ? call_of(each->substr(1)) : std::nullopt;
-    if (!call) {
-      reply.raw(each->substr(1));
-      continue;
-    }
-    const bool is_read = command_of(call->arguments).is_pure_read();
-    const bool is_apart = runs_reads_apart && is_read;
-    const auto at = out.size();
-    if (auto* log = all.context().keys)
-      log->set_position(static_cast<std::size_t>(each - commands));
-    all.context().is_refused = false;
-    execute(all, call->header, call->arguments, !TROUPE_MUTANT(partial_transaction) || each == commands, out,
-            budget_beside(at - begin - (is_apart ? 0 : reads.bytes())));
-    if (is_apart)
-      reads.add(at, out.size() - at);
-    has_refusal = has_refusal || all.context().is_refused;
-    has_written = has_written || (!is_read && !all.context().is_refused);
-  }
-  all.context().is_refused = has_refusal && !has_written;
-  all.context().is_reply_replicated = is_reply_replicated;
-  all.context().transaction_work = nullptr;
-  reads.fit(out, budget_beside(out.size() - begin - reads.bytes()));
   return true;
+}
+
+std::string without_commands(std::string_view content) {
+  std::string rest;
+  for (kv::command_reader parts{content}; const auto each = parts.next();)
+    if (!each->starts_with(of_call) && !each->starts_with(of_answered))
+      kv::append_argument(rest, *each);
+  return rest;
 }
 
 } // namespace troupe::commands

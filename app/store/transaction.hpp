@@ -44,7 +44,11 @@ struct read_transaction {
 [[nodiscard]] std::optional<read_transaction> transaction_of(std::string_view content);
 
 /// Executes what `append_transaction` wrote. Appends an array of replies, or a null array if a watched key has changed.
-/// Either way its watches end. Returns false, and changes nothing, if `content` is malformed.
+/// A transaction that would pass a limit gets EXECABORT: see transaction_limits.hpp.
+/// In each case its watches end. Returns false, and changes nothing, if `content` is malformed.
 [[nodiscard]] bool execute_transaction(kv::databases& all, std::string_view content, std::string& out);
+
+/// Returns the content of a transaction that only ends the watches of this one.
+[[nodiscard]] std::string without_commands(std::string_view content);
 
 } // namespace troupe::commands

@@ -1,11 +1,13 @@
 #include "app/store/waiting.hpp"
 
+#include "app/commands/limit_errors.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/sequence.hpp"
 #include "app/store/awaited.hpp"
 #include "messages/features.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/phrases.hpp"
 
 #include <algorithm>
 
@@ -20,8 +22,6 @@ constexpr std::string_view unblocked_words = "UNBLOCKED client unblocked via CLI
 /// Replaces a reply whose receipt the node has confirmed. No client waits for this error.
 constexpr std::string_view received_reply = "-ERR the reply was received before, and is no longer kept\r\n";
 constexpr std::string_view too_large_words = "ERR the reply would exceed the limit of 48 MiB; nothing was taken";
-constexpr std::string_view at_limit_words =
-    "BUSY replies of blocking commands exceed 256 MiB at this node; nothing was done, try again later";
 
 template <class Text>
 std::string as_words(const std::vector<Text>& arguments) {
@@ -67,7 +67,7 @@ bool waiting_clients::wait(kv::databases& all, std::string_view content, std::st
   const auto read = call_of(call);
   std::string reply;
   if (is_at_limit(all, who.home, call))
-    reply::append_error(reply, at_limit_words);
+    reply::append_error(reply, phrases::too_many_kept_replies);
   else
     execute(all, read->header, read->arguments, true, reply, kv::max_answer_bytes, true);
   out += reply;
@@ -322,7 +322,7 @@ void waiting_clients::serve_one(kv::databases& all, const client_key& who, const
   call present{read->arguments, all, key.first, reply_writer{reply, read->header.resp3, kv::max_answer_bytes}, 0};
   try {
     if (is_at_limit(all, who.first, one.call))
-      call::refuse(at_limit_words);
+      call::refuse(phrases::too_many_kept_replies);
     if (all.shared().notes.is_importing() && (one.reads_group || one.wants != kv::kind::stream))
       call::refuse(kv::import_refuses_writes);
     if (!commands::serve_from(present, key.second, undo))
@@ -333,7 +333,9 @@ void waiting_clients::serve_one(kv::databases& all, const client_key& who, const
   } catch (const reply_too_large&) {
     reply.clear();
     undo.clear();
-    present.reply.error(too_large_words);
+    present.reply.error(present.has_level(feature::whole_transactions)
+                            ? limit_error(kv::passed_limit::reply_size, command_of(read->arguments))
+                            : std::string{too_large_words});
   }
   leave_queue(all, one);
   one.now = phase::held;

@@ -326,6 +326,21 @@ TEST_CASE("A session stores no transaction that has changed nothing, because its
   CHECK(both.evaluate(request_of(once)) == "*1\r\n:1\r\n");
 }
 
+TEST_CASE("I49: a script that meets the memory limit aborts its transaction") {
+  replicas both{highest_feature_level};
+  both.ask({"SET", "job", "1"});
+  std::string entry{static_cast<char>(kv::opcode::exec)};
+  commands::append_transaction(
+      entry, false, {},
+      std::array{commands::queued_command{false, call_of({"DEL", "job"})},
+                 commands::queued_command{false, call_of({"EVAL", "redis.call('setrange','done',1e6,'x')", "0"})}});
+  for (const std::int64_t budget : {-1000, 1000}) {
+    both.apply(commands::memory_entry(0, {.most_growth = budget}));
+    CHECK(both.evaluate(request_of(entry)).starts_with("-EXECABORT Transaction discarded because of: OOM"));
+    CHECK(both.ask({"EXISTS", "job"}) == ":1\r\n");
+  }
+}
+
 TEST_CASE("The sources of EVAL have a share of the limit, and those of SCRIPT LOAD come on top") {
   replicas both{4};
   both.leader.set_options({.encodings = {}, .script_cache_bytes = 10'000});

@@ -5,7 +5,7 @@ import unittest
 
 import redis
 
-from servers import PATIENCE, PROGRAMS, Case, Process, wait_for
+from servers import NEWEST_LEVEL, PATIENCE, PROGRAMS, Case, Process, wait_for
 from writes import LIBRARY
 
 CLUSTER, SENTINEL = "--cluster-client", "--sentinel-client"
@@ -49,7 +49,7 @@ class ClientPort(Case):
 
     def test_a_node_that_restarts_without_a_quorum_blames_no_upgrade_and_no_founding(self):
         for shape in [], ["--sharded"]:
-            node, *others = self.cluster(3, "--client-deadline", "1s", *shape, level=4)
+            node, *others = self.cluster(3, "--client-deadline", "1s", *shape, level=NEWEST_LEVEL)
             for each in node, *others:
                 each.kill()
             node.start()
@@ -87,7 +87,7 @@ class ClientPort(Case):
 class DamagedLogs(Case):
     def test_two_of_three_get_a_remedy_that_needs_no_leader(self):
         for shape, log, remedy in ([], "log", "troupe recover"), (["--sharded"], "groups/1", "troupe shard repair 1"):
-            nodes = self.cluster(3, *shape, level=4)
+            nodes = self.cluster(3, *shape, level=NEWEST_LEVEL)
             folders = [self.folder / f"data-{each.port}" for each in nodes[1:]]
             segments = [each / log / "0000000000000001.log" for each in folders]
             wait_for(lambda: all(each.exists() and any(each.read_bytes()[512:1024]) for each in segments), "records")
@@ -119,7 +119,7 @@ class SentinelPort(Case):
 
 class ClusterPort(Case):
     def test_the_masters_of_shards_together_send_each_event_once(self):
-        nodes = self.cluster(3, "--sharded", level=4, more_ports=[CLUSTER])
+        nodes = self.cluster(3, "--sharded", level=NEWEST_LEVEL, more_ports=[CLUSTER])
         nodes[0]("CONFIG", "SET", "notify-keyspace-events", "KE$")
         keys = [f"key:{number}" for number in range(40)]
         events = sorted([["__keyevent@0__:set", key] for key in keys]

@@ -61,6 +61,8 @@ std::optional<served::client_kind> clients_for(mutant awake) {
     return kind::memory;
   if (awake >= mutant::N11 && awake <= mutant::N20)
     return kind::eviction;
+  if (awake == mutant::N23 || awake == mutant::N24)
+    return kind::limits;
   if ((awake >= mutant::V1 && awake <= mutant::V14) || awake == mutant::H11 || awake == mutant::H16)
     return kind::scripts;
   if (awake == mutant::D5 || awake == mutant::D6 || awake == mutant::H14)

@@ -147,21 +147,19 @@ void hscan(call& c) {
   const auto cursor = scan_cursor_of(c, 2);
   const auto* hash = c.find<hash_value>(c[1]);
   if (hash == nullptr)
-    return reply_scanned(c, 0, 0, {});
+    return reply_empty_scan(c);
   const auto options = scan_options_of(c, 2);
-  std::string found;
-  std::uint64_t count = 0;
-  const auto see = [&](const kv::field_map::entry& each) {
-    if ((options.pattern && !options.pattern->matches(each.field)) || c.db.is_due(hash->deadline(each.field)))
-      return;
-    c.reply.require_room(found.size());
-    count += options.has_values ? 2 : 1;
-    reply::append_bulk(found, each.field);
-    if (options.has_values)
-      reply::append_bulk(found, each.value);
-  };
-  const auto next = hash->fields.scan(cursor, options.count, see, options.form);
-  reply_scanned(c, next, count, found);
+  reply_scanned(c, options.count, [&](std::uint64_t count, scan_page& page) {
+    const auto see = [&](const kv::field_map::entry& each) {
+      page.visit();
+      if ((options.pattern && !options.pattern->matches(each.field)) || c.db.is_due(hash->deadline(each.field)))
+        return;
+      page.add(each.field);
+      if (options.has_values)
+        page.add(each.value);
+    };
+    return hash->fields.scan(cursor, count, see, options.form);
+  });
 }
 
 void hrandfield(call& c) {

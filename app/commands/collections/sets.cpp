@@ -154,19 +154,17 @@ void sscan(call& c) {
   const auto cursor = scan_cursor_of(c, 2);
   const auto* set = c.find<set_value>(c[1]);
   if (set == nullptr)
-    return reply_scanned(c, 0, 0, {});
+    return reply_empty_scan(c);
   const auto options = scan_options_of(c, 2);
-  std::string found;
-  std::uint64_t count = 0;
-  const auto see = [&](std::string_view member) {
-    if (options.pattern && !options.pattern->matches(member))
-      return;
-    c.reply.require_room(found.size());
-    ++count;
-    reply::append_bulk(found, member);
-  };
-  const auto next = set->scan(cursor, options.count, see, options.form);
-  reply_scanned(c, next, count, found);
+  reply_scanned(c, options.count, [&](std::uint64_t count, scan_page& page) {
+    const auto see = [&](std::string_view member) {
+      page.visit();
+      if (options.pattern && !options.pattern->matches(member))
+        return;
+      page.add(member);
+    };
+    return set->scan(cursor, count, see, options.form);
+  });
 }
 
 // clang-format off

@@ -205,21 +205,21 @@ void zscan(call& c) {
   const auto cursor = scan_cursor_of(c, 2);
   const auto* value = c.find<sorted_set_value>(c[1]);
   if (value == nullptr)
-    return reply_scanned(c, 0, 0, {});
+    return reply_empty_scan(c);
   const auto options = scan_options_of(c, 2);
-  std::string found;
-  std::uint64_t count = 0;
-  const auto see = [&](const sorted_set_value::entry& each) {
-    if (options.pattern && !options.pattern->matches(each.member))
-      return;
-    c.reply.require_room(found.size());
-    count += 2;
-    reply::append_bulk(found, each.member);
-    const auto as_text = !value->is_small() ? text_of : c.has_level(feature::redis_7_2) ? short_text_of : plain_text_of;
-    reply::append_bulk(found, as_text(each.score));
-  };
-  const auto next = value->scan(cursor, options.count, see, options.form);
-  reply_scanned(c, next, count, found);
+  reply_scanned(c, options.count, [&](std::uint64_t count, scan_page& page) {
+    const auto see = [&](const sorted_set_value::entry& each) {
+      page.visit();
+      if (options.pattern && !options.pattern->matches(each.member))
+        return;
+      page.add(each.member);
+      const auto as_text = !value->is_small() ? text_of
+          : c.has_level(feature::redis_7_2)   ? short_text_of
+                                              : plain_text_of;
+      page.add(as_text(each.score));
+    };
+    return value->scan(cursor, count, see, options.form);
+  });
 }
 
 // clang-format off

@@ -269,18 +269,16 @@ void keys(call& c) {
 
 void scan(call& c) {
   const auto options = scan_options_of(c, 1, true);
-  std::string found;
-  std::uint64_t count = 0;
-  const auto see = [&](const kv::record& each) {
-    if ((options.pattern && !options.pattern->matches(each.key()))
-        || (options.type && !is_word(*options.type, type_of(&each))))
-      return;
-    c.reply.require_room(found.size());
-    ++count;
-    reply::append_bulk(found, each.key());
-  };
-  const auto next = c.db.scan(options.cursor, options.count, see, options.form);
-  reply_scanned(c, next, count, found);
+  reply_scanned(c, options.count, [&](std::uint64_t count, scan_page& page) {
+    const auto see = [&](const kv::record& each) {
+      page.visit();
+      if ((options.pattern && !options.pattern->matches(each.key()))
+          || (options.type && !is_word(*options.type, type_of(&each))))
+        return;
+      page.add(each.key());
+    };
+    return c.db.scan(options.cursor, count, see, options.form);
+  });
 }
 
 void randomkey(call& c) {

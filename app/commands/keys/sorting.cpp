@@ -193,7 +193,7 @@ void sort_with(call& c, sort_options options) {
       results.emplace_back(looked_up(c, pattern, each.item).value_or(""));
       bytes += results.back().size() + bytes_beside;
       if (bytes > kv::max_answer_bytes && !is_copy)
-        call::refuse(
+        call::refuse_at_limit(
             "ERR what is to be stored would exceed the limit of 48 MiB, with 16 bytes for each value; get less");
     }
   kv::list_value made;

@@ -29,7 +29,7 @@ std::uint64_t subscribers_by_pattern(const call& c, std::string_view channel) {
 template <channel_kind kind>
 void publish(call& c) {
   if (c[1].size() > kv::most_channel_bytes)
-    call::refuse("ERR a channel's name may have 65536 bytes at most; nothing was published");
+    call::refuse_at_limit("ERR a channel's name may have 65536 bytes at most; nothing was published");
   if (is_for_sentinel(kind, c[1]))
     call::refuse("ERR this channel is reserved for the events of Sentinel; use another name");
   const auto count = c.all.shared().channels.subscribers(kind, c[1])

@@ -146,7 +146,8 @@ void reader::grow(std::uint64_t bytes) {
   if (origin_ == origin::file)
     return;
   if (bytes > room_)
-    call::refuse("ERR DUMP payload unpacks to more than 100 times its size, or 512 MiB: copy the value in parts");
+    call::refuse_at_limit(
+        "ERR DUMP payload unpacks to more than 100 times its size, or 512 MiB: copy the value in parts");
   room_ -= bytes;
 }
 
@@ -188,7 +189,7 @@ std::string reader::string() {
     const auto packed = bytes(packed_size);
     require(size <= most_lzf_makes_of_a_byte * packed.size());
     if (size > kv::max_answer_bytes && origin_ != origin::file)
-      call::refuse("ERR a string of the DUMP payload would exceed the limit of 48 MiB");
+      call::refuse_at_limit("ERR a string of the DUMP payload would exceed the limit of 48 MiB");
     grow(size);
     return unpacked(packed, size);
   }

@@ -116,8 +116,8 @@ void end_import(call& c) {
 }
 
 /// Returns the commands of a step. Throws `refused` if any of them cannot run.
-std::vector<planned_write> imported_commands(const call& c, staged_command& staged) {
-  std::vector<planned_write> all;
+std::vector<planned_command> imported_commands(const call& c, staged_command& staged) {
+  std::vector<planned_command> all;
   for (std::size_t at = 6; at < c.size();) {
     if (c.size() - at < 3)
       call::refuse(syntax_error);
@@ -142,7 +142,7 @@ std::vector<planned_write> imported_commands(const call& c, staged_command& stag
 }
 
 /// Executes the commands up to the first that fails. Returns its name, first argument and error; else nothing.
-std::string execute_imported(kv::databases& all, const std::vector<planned_write>& commands) {
+std::string execute_imported(kv::databases& all, const std::vector<planned_command>& commands) {
   std::uint64_t work = 0;
   std::string reply;
   for (const auto& each : commands) {

@@ -75,7 +75,7 @@ void merge_pieces(call& c) {
   std::string payload;
   pieces->items().walk(0, [&](std::string_view piece) {
     if (payload.size() + piece.size() > most_merged_bytes)
-      call::refuse("ERR the pieces exceed the limit of 128 MiB; merge the value in smaller parts");
+      call::refuse_at_limit("ERR the pieces exceed the limit of 128 MiB; merge the value in smaller parts");
     payload += piece;
     return true;
   });

@@ -100,7 +100,7 @@ void list_libraries(call& c) {
     } else {
       pattern = glob::within_limits(lower_case(c[i]));
       if (!pattern)
-        call::refuse(glob::too_long_error);
+        call::refuse_at_limit(glob::too_long_error);
     }
   }
   auto all = c.all.scripts().libraries();

@@ -263,18 +263,19 @@ void xautoclaim(call& c) {
   stream_id next;
   std::vector<delivery> taken;
   std::vector<stream_id> gone;
+  stream_page page{c};
   found.stream.walk_deliveries(group, first, [&](const delivery& each) {
-    if (left == 0 || visits_left == 0) {
+    const auto entry = found.stream.find(each.id);
+    const bool is_returned = !entry || idle_time(c, each) >= least_idle;
+    if (left == 0 || visits_left == 0
+        || (is_returned && !page.take(stream_page::bytes_of(only_ids ? std::nullopt : entry)))) {
       next = each.id;
       return false;
     }
     --visits_left;
-    if (!found.stream.find(each.id))
-      gone.push_back(each.id);
-    else if (idle_time(c, each) >= least_idle)
-      taken.push_back(each);
-    else
+    if (!is_returned)
       return true;
+    entry ? taken.push_back(each) : gone.push_back(each.id);
     --left;
     return true;
   });

@@ -105,6 +105,18 @@ void say(reply_writer& reply, const kv::stream_value::entry& entry) {
   reply_parts(reply, entry);
 }
 
+std::size_t stream_page::bytes_of(const std::optional<kv::stream_value::entry>& entry) {
+  constexpr std::size_t most_bytes_of_id = 64;
+  if (!entry)
+    return most_bytes_of_id;
+  const auto digits = [](std::uint64_t number) { return reply_writer::header_bytes(number) - 3; };
+  auto bytes = reply_writer::bulk_bytes(digits(entry->id.ms) + 1 + digits(entry->id.seq));
+  std::uint64_t count = 0;
+  for (kv::command_reader parts{entry->parts}; const auto part = parts.next(); ++count)
+    bytes += reply_writer::bulk_bytes(part->size());
+  return reply_writer::header_bytes(2) + reply_writer::header_bytes(count) + bytes;
+}
+
 kv::stream_value::group named_group(const call& c, const kv::stream_value& stream) {
   const auto group = stream.find_group(c[3]);
   if (!group)

@@ -33,6 +33,28 @@ void say(reply_writer& reply, kv::stream_id id);
 void reply_parts(reply_writer& reply, const std::optional<kv::stream_value::entry>& entry);
 void say(reply_writer& reply, const kv::stream_value::entry& entry);
 
+/// Decides how many entries fit into a reply whose caller asks again for the rest. See `call::page_bytes`.
+class stream_page {
+public:
+  explicit stream_page(const call& c) : most_bytes_{c.page_bytes()} {}
+
+  /// Returns the bytes of an entry in a reply. Without an entry, they suffice for its id alone.
+  [[nodiscard]] static std::size_t bytes_of(const std::optional<kv::stream_value::entry>& entry);
+
+  /// Returns whether an item fits, and then counts it. The first item always does.
+  [[nodiscard]] bool take(std::size_t bytes) {
+    const bool fits = bytes_ == 0 || bytes_ + bytes <= most_bytes_;
+    bytes_ += fits ? bytes : 0;
+    return fits;
+  }
+  /// Counts an item that the reply must have.
+  void reserve(std::size_t bytes) { bytes_ += bytes; }
+
+private:
+  std::size_t most_bytes_;
+  std::size_t bytes_ = 0;
+};
+
 /// The group that argument 3 names, of the stream that argument 2 names. Throws `refused` if there is none.
 [[nodiscard]] kv::stream_value::group named_group(const call& c, const kv::stream_value& stream);
 

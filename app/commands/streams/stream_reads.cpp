@@ -109,15 +109,39 @@ stream_read stream_read_of(const call& c, bool is_blocked) {
 
 namespace {
 
-/// Tells up to `count` entries behind an id, and calls `see(id)` with each, which must leave them as they are.
-template <class F>
-void reply_entries_after(call& c, const stream_value& stream, stream_id after, std::uint64_t count, F see) {
+/// Returns the most bytes that a stream adds to a reply beside its entries.
+std::size_t bytes_of_heading(std::string_view key) {
+  constexpr std::size_t bytes_of_arrays = 32;
+  return reply_writer::bulk_bytes(key.size()) + bytes_of_arrays;
+}
+
+/// The places of the entries that a read returns of one stream.
+struct entry_range {
+  std::uint64_t begin = 0;
+  std::uint64_t count = 0;
+};
+
+/// Returns up to `count` entries behind an id, as far as they fit. Returns nothing if the first does not.
+std::optional<entry_range> entries_after(const stream_value& stream, std::string_view key, stream_id after,
+                                         std::uint64_t count, stream_page& page) {
   const auto first = kv::id_after(after);
-  const auto begin = first ? stream.first_from(*first) : stream.size();
-  auto left = std::min(count, stream.size() - begin);
+  entry_range range{first ? stream.first_from(*first) : stream.size()};
+  if (range.begin == stream.size())
+    return range;
+  stream.walk(range.begin, [&](const stream_value::entry& each) {
+    return page.take(stream_page::bytes_of(each) + (range.count == 0 ? bytes_of_heading(key) : 0))
+        && ++range.count < count;
+  });
+  return range.count > 0 ? std::optional{range} : std::nullopt;
+}
+
+/// Replies with the entries, and calls `see(id)` with each, which must leave them as they are.
+template <class F>
+void reply_entry_range(call& c, const stream_value& stream, entry_range range, F see) {
+  auto left = range.count;
   c.reply.array(left);
   if (left > 0)
-    stream.walk(begin, [&](const stream_value::entry& each) {
+    stream.walk(range.begin, [&](const stream_value::entry& each) {
       say(c.reply, each);
       see(each.id);
       return --left > 0;
@@ -132,9 +156,9 @@ struct given {
   bool is_told = false;
 };
 
-void reply_new(call& c, const stream_read& wanted, const stream_value& stream, given& to) {
+void reply_new(call& c, const stream_read& wanted, const stream_value& stream, entry_range range, given& to) {
   auto& group = to.group;
-  reply_entries_after(c, stream, group.last, wanted.count, [&](stream_id id) {
+  reply_entry_range(c, stream, range, [&](stream_id id) {
     group.read = entries_read_with(c, stream, group, id);
     group.last = id;
     if (!wanted.acknowledges)
@@ -142,8 +166,22 @@ void reply_new(call& c, const stream_read& wanted, const stream_value& stream, g
   });
 }
 
+/// An empty history tells a consumer that nothing is pending. So each stream's first entry has its place in the page.
+void reserve_first_held(const call& c, const stream_read& wanted, const stream_read::source& source,
+                        stream_page& page) {
+  const auto group = group_of(c, wanted, source.key).number;
+  const auto& stream = *c.find<stream_value>(source.key);
+  const auto consumer = stream.find_consumer(group, wanted.consumer);
+  if (const auto first = kv::id_after(source.after); first && consumer)
+    stream.walk_held(group, consumer->number, *first, [&](const stream_value::delivery& each) {
+      page.reserve(bytes_of_heading(source.key) + stream_page::bytes_of(stream.find(each.id)));
+      return false;
+    });
+}
+
 /// What the consumer was given before and has not acknowledged.
-void reply_held(call& c, const stream_read& wanted, const stream_value& stream, given& to, stream_id after) {
+void reply_held(call& c, const stream_read& wanted, const stream_value& stream, given& to, stream_id after,
+                stream_page& page) {
   c.spend(call::element_work * to.deliveries.size());
   std::map<stream_id, stream_value::delivery> held;
   if (const auto first = kv::id_after(after)) {
@@ -157,6 +195,9 @@ void reply_held(call& c, const stream_read& wanted, const stream_value& stream, 
     while (held.size() > wanted.count)
       held.erase(std::prev(held.end()));
   }
+  const auto fits = [&](const auto& each) { return page.take(stream_page::bytes_of(stream.find(each.first))); };
+  if (!held.empty())
+    held.erase(std::find_if_not(std::next(held.begin()), held.end(), fits), held.end());
   c.reply.array(held.size());
   for (auto& [id, each] : held) {
     c.reply.array(2);
@@ -203,6 +244,10 @@ bool collect(call& c, const stream_read& wanted, bool has_waited) {
   const bool is_7_2 = c.has_level(feature::redis_7_2);
   std::uint64_t count = 0;
   std::map<std::string_view, given> all_given;
+  stream_page page{c};
+  for (const auto& each : wanted.sources)
+    if (wanted.has_group && !each.is_new)
+      reserve_first_held(c, wanted, each, page);
   for (const auto& each : wanted.sources) {
     const auto* stream = c.find<stream_value>(each.key);
     auto* to = wanted.has_group
@@ -217,16 +262,19 @@ bool collect(call& c, const stream_read& wanted, bool has_waited) {
     const bool is_history = wanted.has_group && !each.is_new;
     if (!is_history && (stream == nullptr || !has_more()))
       continue;
+    const auto range = is_history ? entry_range{} : entries_after(*stream, each.key, after, wanted.count, page);
+    if (!range)
+      continue;
     ++count;
     if (!c.reply.resp3())
       c.reply.array(2);
     c.reply.bulk(each.key);
     if (to == nullptr)
-      reply_entries_after(c, *stream, after, wanted.count, [](stream_id) {});
+      reply_entry_range(c, *stream, *range, [](stream_id) {});
     else if (each.is_new)
-      reply_new(c, wanted, *stream, *to);
+      reply_new(c, wanted, *stream, *range, *to);
     else
-      reply_held(c, wanted, *stream, *to, after);
+      reply_held(c, wanted, *stream, *to, after, page);
     if (to != nullptr)
       to->is_told = true;
   }

@@ -34,8 +34,8 @@ std::size_t most_string_bytes(const call& c) {
 // Sessions store replies, so the error must stay that of release 0.3 below level 3.
 void require_budget_in_string(const call& c, std::size_t size, std::uint64_t end) {
   if (const auto most = most_string_bytes(c); end > most)
-    call::refuse(std::string{"ERR "} + phrases::changes_only_first + std::to_string(most >> 20)
-                 + " MiB of a string in place; spread the data over several keys");
+    call::refuse_at_limit(std::string{"ERR "} + phrases::changes_only_first + std::to_string(most >> 20)
+                          + " MiB of a string in place; spread the data over several keys");
   if (end > std::max(size, kv::max_value_bytes))
     c.spend(end - size);
   if (end > size)

@@ -269,7 +269,7 @@ void incrbyfloat(call& c) {
 void append(call& c) {
   const auto size = c.string(c[1]).value_or("").size() + c[2].size();
   if (size > most_string_bytes(c))
-    call::refuse(too_long);
+    call::refuse_at_limit(too_long);
   c.db.append(c[1], c[2]);
   c.notify(event_class::string, "append");
   c.reply.integer(static_cast<std::int64_t>(size));

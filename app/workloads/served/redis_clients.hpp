@@ -4,6 +4,7 @@
 
 #include "troupe/dice.hpp"
 #include "troupe/resp_reply.hpp"
+#include "troupe/state_machine.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
@@ -87,7 +88,9 @@ public:
 
   /// Begins one operation at `node`. `line` leads there, and other kinds of clients use it, too.
   virtual void ask(line_id line, peer_id node) = 0;
-  /// A store has applied an entry for the first time.
+  /// A store is about to apply an entry for the first time.
+  virtual void applying(const command& /*entry*/) {}
+  /// It has applied that entry.
   virtual void applied(std::string_view /*answer*/) {}
   /// That entry has evicted keys, and this one is gone. No client has seen that yet.
   virtual void evicted(const std::string& /*key*/) {}
@@ -117,6 +120,7 @@ protected:
                                                                  const memory_checker& seen);
 [[nodiscard]] std::unique_ptr<redis_clients> make_eviction_clients(redis_cluster& cluster, dice& chance,
                                                                    const memory_checker& seen, bool is_volatile);
+[[nodiscard]] std::unique_ptr<redis_clients> make_limit_clients(redis_cluster& cluster, dice& chance);
 [[nodiscard]] std::unique_ptr<redis_clients> make_queue_clients(redis_cluster& cluster, dice& chance);
 [[nodiscard]] std::unique_ptr<redis_clients> make_channel_clients(redis_cluster& cluster, dice& chance,
                                                                   feature_level wanted_level);

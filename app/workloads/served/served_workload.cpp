@@ -9,7 +9,6 @@
 #include "stage/cluster/gate.hpp"
 
 #include <algorithm>
-#include <functional>
 #include <map>
 #include <utility>
 #include <vector>
@@ -48,6 +47,15 @@ public:
     if ((!cluster_->is_sharded() || has_feature(around.knobs.wanted_level, feature::shard_reports))
         && has(client_kind::caches))
       kinds_.push_back(make_cache_clients(*cluster_, chance_, uses_level_2));
+    if (only_ ? only_ == client_kind::limits
+              : has_feature(around.knobs.wanted_level, feature::whole_transactions) && chance.fork().chance(30))
+      kinds_.push_back(make_limit_clients(*cluster_, chance_));
+    around.ledger.before_applied = [this](state_machine& machine, const command& entry, const memory_account* account) {
+      for (const auto& each : kinds_)
+        each->applying(entry);
+      if (memory_seen_)
+        memory_seen_->begin_entry(machine, entry, account);
+    };
   }
 
   void detach() override {
@@ -150,7 +158,6 @@ private:
         static_cast<kv::eviction_policy>(evicts ? 1 + own.below(kv::eviction_policy_names.size() - 1) : 0);
     memory_ = &cluster_->nodes().limit_memory({own.fork(), policy, own.chance(30)});
     auto& seen = memory_seen_.emplace(*memory_);
-    around_->ledger.before_applied = std::bind_front(&memory_checker::begin_entry, &seen);
     if (evicts)
       kinds_.push_back(make_eviction_clients(*cluster_, chance_, seen, kv::is_volatile(policy)));
     if (!evicts || own.chance(40))

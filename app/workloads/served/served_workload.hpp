@@ -11,7 +11,7 @@
 namespace troupe::served {
 
 /// Every run has the clients of `journals`. Those of `memory` and `eviction` bring a limit. See README.md.
-enum class client_kind : std::uint8_t { journals, data, queues, channels, scripts, caches, memory, eviction };
+enum class client_kind : std::uint8_t { journals, data, queues, channels, scripts, caches, memory, eviction, limits };
 
 /// Returns a `client_gate`. Without `only`, each run draws its other kinds of clients.
 [[nodiscard]] std::unique_ptr<workload> make_workload(std::optional<client_kind> only = {});

@@ -1,0 +1,21 @@
+/// \file
+/// Estimates a transaction's replies, work and strings from its arguments and the sizes of its keys.
+/// See docs/decisions/0045-whole-transactions.md.
+#pragma once
+
+#include "app/commands/growth.hpp"
+#include "app/commands/row.hpp"
+#include "app/kv/databases.hpp"
+
+#include <span>
+
+namespace troupe::commands {
+
+[[nodiscard]] cost_class cost_class_of(const command& row);
+
+/// Returns true only if no command can pass a limit of size or work, and their replies fit together.
+/// For example, `LRANGE q 0 9` leaves doubt if all of `q` would not fit into a reply.
+/// Verdicts in logs depend on it, so a change of the estimate needs a feature level.
+[[nodiscard]] bool surely_within_limits(const kv::databases& all, std::span<const planned_command> commands);
+
+} // namespace troupe::commands

@@ -1,0 +1,71 @@
+/// \file
+/// Entries from words, and two stores that must stay equal.
+#pragma once
+
+#include "app/store/execute.hpp"
+#include "app/store/transaction.hpp"
+#include "tests/app/kv_world.hpp"
+
+#include <string>
+#include <vector>
+
+namespace troupe::testing::costs {
+
+using line = std::vector<std::string>;
+
+inline std::string embedded(const line& words) {
+  std::string call;
+  commands::append_call(call, {}, std::vector<std::string_view>{words.begin(), words.end()});
+  return call;
+}
+
+inline std::string as_write(const line& words) {
+  return encoded(kv::opcode::call, {}) + embedded(words);
+}
+
+inline std::string as_read(const line& words) {
+  return encoded(kv::opcode::ask, {}) + embedded(words);
+}
+
+inline std::string as_transaction(const std::vector<line>& lines) {
+  std::vector<commands::queued_command> queued;
+  queued.reserve(lines.size());
+  for (const auto& each : lines)
+    queued.push_back({false, embedded(each)});
+  auto content = encoded(kv::opcode::exec, {});
+  commands::append_transaction(content, false, {}, queued);
+  return content;
+}
+
+/// Returns `words`, and `part` so many times behind them.
+inline line with(line words, const line& part, int times) {
+  for (; times > 0; --times)
+    words.insert(words.end(), part.begin(), part.end());
+  return words;
+}
+
+/// The replica that replies, and one that does not. Each entry must leave them equal.
+struct two_replicas {
+  std::string apply(std::string_view content) {
+    ++index;
+    answer_list answers;
+    for (const bool is_awaited : {true, false}) {
+      const command entry{log_index{index}, term_number{1}, 1000, 0, content, level, is_awaited};
+      answer_list own;
+      REQUIRE((is_awaited ? replying : other).apply({&entry, 1}, own) == 1);
+      answers.add(own.bytes);
+    }
+    CHECK(replying.state_hash() == other.state_hash());
+    dropped = answers.at(1);
+    return std::string{answers.at(0)};
+  }
+  std::string write(const line& words) { return apply(as_write(words)); }
+
+  feature_level level = 2;
+  kv::store replying;
+  kv::store other;
+  std::string dropped; ///< The last answer of `other`.
+  std::uint64_t index = 0;
+};
+
+} // namespace troupe::testing::costs
