@@ -43,4 +43,10 @@ inline constexpr auto changes_only_first = "Troupe changes only the first ";
 inline constexpr auto has_due_fields =
     "ERR the hash has fields that are due, and the source may have left them out of its copy";
 
+/// Refusals by an overloaded store.
+inline constexpr auto script_waited_too_long =
+    "BUSY this script has waited too long behind other scripts; nothing was done, try again later";
+inline constexpr auto too_many_kept_replies =
+    "BUSY replies of blocking commands exceed 256 MiB at this node; nothing was done, try again later";
+
 } // namespace troupe::phrases

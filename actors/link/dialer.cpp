@@ -429,6 +429,8 @@ private:
       return refuse(*m.notice);
     progress_ = progress::up;
     ++traffic_.connects;
+    if (const std::pair process{link_->disk, link_->boot}; std::exchange(last_process_, process) == process)
+      ++traffic_.breaks;
     traffic_.trouble.clear();
     notify_health();
     backoff_.reset();
@@ -616,7 +618,7 @@ private:
       logs().info("event=link_down peer={} why={}", remote_.value(), in_log_quotes(why));
       send(listener_, link_down{remote_, std::string{why}});
       last_contact_ = link_->heard;
-      traffic_.trouble = without_controls(why);
+      traffic_.last_break = traffic_.trouble = without_controls(why);
       notify_health();
       drop_connection();
       return wait();
@@ -666,6 +668,7 @@ private:
   health_listener health_; ///< Null until it sends `watch_health`.
   link_traffic traffic_;
   instant last_contact_; ///< On the last link that was up.
+  std::optional<std::pair<uuid, std::uint64_t>> last_process_; ///< The disk and boot at the other end of that link.
   backoff backoff_;
   std::vector<socket_address> addresses_;
   bool numeric_;

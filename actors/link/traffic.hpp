@@ -20,6 +20,8 @@ struct link_traffic {
   std::uint64_t connects = 0;              ///< How often the link has come up.
   std::optional<duration> silent_for = {}; ///< Nothing if it has never been up.
   std::string trouble = {};                ///< Why it is down; empty if that is not known.
+  std::uint64_t breaks = 0;                ///< How often it has come up again, although `peer` had not restarted.
+  std::string last_break = {};             ///< Why it last went down.
 };
 
 /// The link that another node dials to this one.

@@ -47,7 +47,8 @@ cluster_row row_of_member(const nlohmann::json& member, const node_status& asked
           text("release"),
           cluster_cell<std::uint64_t>(member, "lag", [](std::uint64_t lag) { return std::to_string(lag); }),
           id == asked.id.value() ? "this node" : cluster_cell<std::uint64_t>(member, "last_contact_ms", contact_cell),
-          is_full ? "full" : cluster_cell<std::uint64_t>(member, "disk_free_bytes", size_in_words),
+          is_full ? full_disk_word(member.value("disk_full_cause", ""))
+                  : cluster_cell<std::uint64_t>(member, "disk_free_bytes", size_in_words),
           cluster_cell<std::uint64_t>(member, "sync_us", sync_cell),
           cluster_cell<std::int64_t>(member, "clock_offset_ms", clock_cell),
           text("address")};

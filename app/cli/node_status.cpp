@@ -1,5 +1,7 @@
 #include "app/cli/node_status.hpp"
 
+#include "actors/link/hello.hpp"
+#include "messages/disk_space.hpp"
 #include "messages/phrases.hpp"
 
 #include <nlohmann/json.hpp>
@@ -50,6 +52,7 @@ std::optional<node_status> read_status(const std::string& json) try {
   status.snapshot = log_index{read.at("snapshot").at("index").get<std::uint64_t>()};
   status.snapshot_bytes = read.at("snapshot").at("bytes").get<std::uint64_t>();
   status.is_disk_full = read.at("disk_full").get<bool>();
+  status.disk_full_cause = read.value("disk_full_cause", "");
   status.has_say = read.at("has_say").get<bool>(); // Every release reports this name.
   for (const auto& each : read.at("followers"))
     status.followers.push_back({peer_id{each.at("id").get<std::uint64_t>()},
@@ -134,7 +137,7 @@ std::string status_table_text(const node_status& status) {
         << (status.level < 2u ? "setting it back needs feature level 2" + how_to_raise + "\n"
                               : "it is being set back\n");
   if (status.is_disk_full)
-    out << "disk      full: commands are refused, reads go on\n";
+    out << "disk      " << full_disk_word(status.disk_full_cause) << ": commands are refused, reads go on\n";
   if (!status.has_say)
     out << "can_vote  no: its log was damaged, it neither votes nor leads until a leader has repaired it\n";
   if (status.followers.empty())
@@ -161,6 +164,10 @@ std::variant<node_status, no_status> status_in(const resp_reply& reply) {
 
 std::variant<node_status, no_status> ask_status(resp_client& client, duration timeout) {
   return status_in(client.call({"TROUPE", "STATUS"}, timeout));
+}
+
+std::string full_disk_word(const std::string& cause) {
+  return cause.empty() || cause == name_of(disk_fault::no_space) ? "full" : without_controls(cause);
 }
 
 } // namespace troupe

@@ -33,6 +33,7 @@ struct node_status {
   log_index snapshot;
   std::uint64_t snapshot_bytes = 0;
   bool is_disk_full = false;
+  std::string disk_full_cause;
   bool has_say = true;                    ///< False: its log is to be repaired first.
   std::vector<follower_status> followers; ///< Only from a leader.
   std::string waits_for;                  ///< Why its cluster is not founded yet; empty once it is.
@@ -71,5 +72,8 @@ struct no_status {
 
 /// Asks the node at the other end of `client`.
 [[nodiscard]] std::variant<node_status, no_status> ask_status(resp_client& client, duration timeout);
+
+/// Returns "full", or the field `disk_full_cause` if that names another cause than lack of space.
+[[nodiscard]] std::string full_disk_word(const std::string& cause);
 
 } // namespace troupe

@@ -263,6 +263,8 @@ void connection::receive_refusal(const operation_outcome& ended) {
   const auto why = *ended.refused;
   const bool is_write = sequence != pipeline::preparation_sequence
       && state_.requests.replies().at(sequence).what == reply_queue::awaits::write;
+  if (why != refusal::too_large && why != refusal::stopped)
+    state_.node.statistics.refused(why == refusal::busy ? hold_cause::leader_queue : hold_cause::timeout);
   auto text = refusal_text(why, is_write, state_.node, ended.store);
   if (is_write && why == refusal::uncertain && state_.requests.replies().at(sequence).is_once)
     text = once_uncertain;

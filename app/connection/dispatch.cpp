@@ -29,8 +29,8 @@ bool may_take_memory(const connection_call& c) {
 bool is_paused(const connection_call& c) {
   const auto& node = c.connection.node;
   const auto& multi = c.connection.multi;
-  if (node.now < node.paused.all_until)
-    return true;
+  if (node.now < node.paused.all_until) // An operator must be able to log in, and to learn of the pause.
+    return multi.is_open() || (c.row.name != "troupe|status" && c.row.name != "auth");
   if (node.channels.is_congested() && c.row.has(pubsub) && c.row.is_write()) [[unlikely]]
     return c.connection.node.paused.has_publishers = true;
   if (node.paused.awaits_room && may_take_memory(c)) [[unlikely]]

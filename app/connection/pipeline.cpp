@@ -27,8 +27,10 @@ void pipeline::close_if_cut_off(std::string_view error) {
 
 bool pipeline::admit(std::size_t bytes) {
   const bool has_room = submissions_.has_room(store_, bytes);
-  if (!has_room)
+  if (!has_room) {
+    node_.statistics.refused(hold_cause::node_queue);
     reply_error(gateway_busy_error(node_, store_));
+  }
   return has_room;
 }
 

@@ -2,9 +2,12 @@
 
 #include "actors/members/change.hpp"
 #include "actors/members/remedies.hpp"
+#include "app/health/service_problems.hpp"
+#include "messages/disk_space.hpp"
 
 #include <algorithm>
 #include <cstdlib>
+#include <iterator>
 
 namespace troupe::resp {
 
@@ -24,6 +27,14 @@ std::string trouble_text(const link_report* link) {
   return link == nullptr || link->trouble.empty() ? "" : " (" + link->trouble + ")";
 }
 
+std::string advice_for_disk(disk_fault fault) {
+  switch (fault) {
+  case disk_fault::no_inodes: return "delete many files on that disk, however small, until df -i shows free inodes";
+  case disk_fault::quota: return "raise the quota, or delete other files that count towards it";
+  default: return "free some space on that disk, or enlarge it";
+  }
+}
+
 bool is_voting(const member_health& one) {
   return one.member.role == member_role::voter || one.member.role == member_role::leaving;
 }
@@ -41,17 +52,13 @@ std::string node_names(const std::vector<peer_id>& ids) {
   return text;
 }
 
-std::string full_disks_text(const std::vector<peer_id>& ids) {
-  return ids.size() == 1 ? "the disk of " + node_names(ids) + " is full"
-                         : "the disks of " + node_names(ids) + " are full";
-}
-
-diagnosis::diagnosis(const peer_state& peer, const health_records& records) : self_{peer.id} {
+diagnosis::diagnosis(const peer_state& peer, const health_records& records, const shard_map* shards) : self_{peer.id} {
   list_members(peer, records);
   center_clocks();
+  check_files(shards);
   if (!peer.waits_for.empty()) {
-    problems_.push_back({"not_founded", nobody, "the cluster is not founded yet: " + peer.waits_for,
-                         "start all nodes, with the same --peers, --cluster and --sharded"});
+    problems_.push_back({"not_founded", nobody, "the cluster is not founded yet: " + peer.waits_for, "start all nodes,",
+                         remedy::match_founders});
     check_disk(*find(self_));
     return;
   }
@@ -60,12 +67,14 @@ diagnosis::diagnosis(const peer_state& peer, const health_records& records) : se
   check_links(*find(self_));
   for (const auto& each : members_)
     check_links(each);
+  for (const auto& each : members_)
+    check_breaks(each);
   for (const auto& each : members_) {
     check_contact(each);
     check_disk(each);
     check_log(each);
-    check_clients(each);
   }
+  std::ranges::move(service_problems(members_), std::back_inserter(problems_));
   check_clocks();
 }
 
@@ -193,24 +202,25 @@ void diagnosis::check_leader() {
   const auto needed = "a leader needs " + std::to_string(quorum) + " of " + std::to_string(voters) + " voters";
   const auto running =
       linked + static_cast<std::size_t>(std::ranges::count_if(missing, [this](peer_id id) { return is_running(id); }));
-  if (linked < quorum && !missing.empty())
+  const auto cut_off = "no quorum: " + needed + ", and " + node_name(self_) + " is cut off from " + node_names(missing);
+  if (running < quorum && !missing.empty())
     problems_.push_back(
-        {"no_quorum", nobody,
-         "no quorum: " + needed + ", and " + node_name(self_) + " is cut off from " + node_names(missing),
-         running >= quorum ? "enough voters are running: repair the links, and ask troupe status at another node"
-                           : "bring back " + std::to_string(quorum - linked)
-                 + " of them; if their disks are lost for good, see troupe recover --help"});
+        {"no_quorum", nobody, cut_off,
+         "bring back " + std::to_string(quorum - linked) + " of them; if their disks are lost for good,",
+         remedy::recover});
+  else if (linked < quorum && !missing.empty())
+    problems_.push_back({"no_quorum", nobody, cut_off,
+                         "enough voters are running: repair the links, and ask troupe status at another node"});
   else if (!damaged.empty() && voters - damaged.size() < quorum)
-    problems_.push_back(
-        {"no_quorum", nobody, "no quorum: " + needed + ", and " + node_names(damaged) + " cannot vote",
-         "too many logs are damaged for a repair; keep all directories, and see troupe recover --help"});
+    problems_.push_back({"no_quorum", nobody, "no quorum: " + needed + ", and " + node_names(damaged) + " cannot vote",
+                         "too many logs are damaged for a repair; keep all directories, and", remedy::recover});
   else if (linked - unable.size() < quorum && !unable.empty())
     problems_.push_back({"no_quorum", nobody, "no quorum: " + needed + ", and " + node_names(unable) + " cannot vote",
                          "repair what is listed for " + node_names(unable) + ", or bring back another voter"});
   else
     problems_.push_back({"no_leader", nobody,
                          "no leader yet: an election is under way, after term " + std::to_string(own().term.value()),
-                         "ask again in a few seconds; if elections recur, raise --election-timeout"});
+                         "ask again in a few seconds; if elections recur,", remedy::raise_election_timeout});
 }
 
 const health_report* diagnosis::leader_without_disk_space() const {
@@ -220,10 +230,55 @@ const health_report* diagnosis::leader_without_disk_space() const {
   return nullptr;
 }
 
+std::map<peer_id, disk_fault> diagnosis::faults_at(const health_report& leader) const {
+  std::map<peer_id, disk_fault> faults;
+  for (const auto id : leader.full_disks) {
+    const auto* one = find(id);
+    faults[id] = one != nullptr && one->fault() != disk_fault::none ? one->fault() : disk_fault::no_space;
+  }
+  return faults;
+}
+
 void diagnosis::check_disk_space() {
-  if (const auto* leader = leader_without_disk_space())
-    problems_.push_back({"no_room", nobody, "writes are refused: " + full_disks_text(leader->full_disks),
-                         "free some space there; reads go on, and writes resume by themselves"});
+  const auto* leader = leader_without_disk_space();
+  if (leader == nullptr)
+    return;
+  const auto faults = faults_at(*leader);
+  const bool lacks_only_space =
+      std::ranges::all_of(faults, [](const auto& each) { return each.second == disk_fault::no_space; });
+  problems_.push_back({"no_room", nobody, "writes are refused: " + disks_in_words(faults),
+                       lacks_only_space ? "free some space there; reads go on, and writes resume by themselves"
+                                        : "follow the remedy for each disk; reads go on"});
+}
+
+// A replacement needs a majority with whole files, in each group.
+void diagnosis::check_files(const shard_map* shards) {
+  const auto is_hit = [this](peer_id id) {
+    return find(id) != nullptr && find(id)->fault() == disk_fault::missing_files;
+  };
+  const auto lacks_majority = [&](const auto& voters) {
+    const auto hit = std::ranges::count_if(voters, [&](const auto& each) { return is_hit(each.id); });
+    return hit > 0 && 2 * hit >= std::ssize(voters);
+  };
+  for (const auto& one : members_) {
+    const auto id = one.member.id;
+    if (one.fault() != disk_fault::missing_files)
+      continue;
+    std::vector<member_info> voters;
+    for (const auto& each : members_)
+      if (is_voting(each))
+        voters.push_back(each.member);
+    const auto is_lost = [&](const auto& group) {
+      return shards->is_in_use(group.first) && lacks_majority(group.second.members);
+    };
+    const auto text =
+        node_name(id) + " has lost files that a restart needs: " + one.report->missing_file + " is missing";
+    if (lacks_majority(voters) || (shards != nullptr && std::ranges::any_of(shards->groups, is_lost)))
+      problems_.push_back({"files_missing", id, text, "memory may hold the last copy:", remedy::back_up_and_restore});
+    else
+      problems_.push_back(
+          {"files_missing", id, text, "stop what deletes them;", remedy::back_up_and_replace, id.value()});
+  }
 }
 
 void diagnosis::check_store(bool is_importing, bool is_memory_full) {
@@ -247,20 +302,20 @@ void diagnosis::check_clocks() {
   const auto is_upgraded = [this](const member_health& each) {
     return each.report && each.report->supported_level >= own().supported_level;
   };
+  const bool can_upgrade = std::ranges::all_of(members_, is_upgraded);
   if (leader != nullptr && leader->time_ahead > 0)
-    problems_.push_back(
-        {"time_ahead", nobody,
-         "the cluster's time is " + rounded_microseconds(leader->time_ahead)
-             + " ahead of the clocks, so keys expire too early",
-         std::string{"the leader sets it back from feature level 2 on"}
-             + (std::ranges::all_of(members_, is_upgraded) ? ": see troupe upgrade finish --help" : "")});
+    problems_.push_back({"time_ahead", nobody,
+                         "the cluster's time is " + rounded_microseconds(leader->time_ahead)
+                             + " ahead of the clocks, so keys expire too early",
+                         std::string{"the leader sets it back from feature level 2 on"} + (can_upgrade ? ":" : ""),
+                         can_upgrade ? remedy::finish_upgrade : remedy::none});
 }
 
 std::string diagnosis::why_busy(bool is_write) const {
   const auto* leader = leader_report();
   const std::string many = is_write ? "too many writes wait " : "too many reads wait ";
   if (const auto* refusing = leader_without_disk_space(); is_write && refusing != nullptr)
-    return full_disks_text(refusing->full_disks);
+    return disks_in_words(faults_at(*refusing));
   if (own().leader == nobody)
     return many + "for a leader to be elected (--max-forwarded)";
   if (own().leader != self_ && is_write && leader == nullptr)
@@ -287,8 +342,8 @@ void diagnosis::check_links(const member_health& observer) {
       add_partition({"one_way", to.id,
                      "one-way partition: " + node_name(from.id) + " cannot reach " + node_name(to.id) + why + ", but "
                          + node_name(to.id) + " reaches " + node_name(from.id),
-                     "check firewalls, routes and names from " + node_name(from.id) + " to " + to.address
-                         + ", and the --listen of " + node_name(to.id)},
+                     "check firewalls, routes and names from " + node_name(from.id) + " to " + to.address + ", and",
+                     remedy::check_listen, to.id.value()},
                     from.id, to.id);
     else if (is_running(to.id))
       add_partition({"partition", to.id,
@@ -298,6 +353,21 @@ void diagnosis::check_links(const member_health& observer) {
                          + "; packets lost in one direction break both"},
                     from.id, to.id);
   }
+}
+
+void diagnosis::check_breaks(const member_health& observer) {
+  if (!observer.report)
+    return;
+  const auto& from = observer.member;
+  for (const auto& link : observer.report->links)
+    if (const auto* to = find(link.peer);
+        to != nullptr && link.recent_breaks >= unstable_after && is_running(link.peer))
+      add_partition({"link_unstable", link.peer,
+                     "the link from " + node_name(from.id) + " to " + node_name(link.peer) + " keeps breaking: "
+                         + std::to_string(link.recent_breaks) + " times in a row (" + link.last_break + ")",
+                     "check the MTU, packet loss, proxies and firewalls between " + from.address + " and "
+                         + to->member.address + ", and whether either machine stalls"},
+                    from.id, link.peer);
 }
 
 void diagnosis::add_partition(cluster_problem found, peer_id from, peer_id to) {
@@ -320,7 +390,7 @@ void diagnosis::check_contact(const member_health& one) {
       voters.push_back(each.member.id);
   if (one.member.role == member_role::invited)
     problems_.push_back({"not_joined", id, node_name(id) + " is invited, and has not joined",
-                         "start it with its ticket, or run troupe member remove " + std::to_string(id.value())});
+                         "start it with its ticket, or", remedy::remove_member, id.value()});
   else if (!one.is_reachable && link != nullptr && std::ranges::find(partitions_, pair) == partitions_.end())
     problems_.push_back(
         {"unreachable", id,
@@ -328,15 +398,18 @@ void diagnosis::check_contact(const member_health& one) {
              + (one.silent_for ? "for " + rounded_time(*one.silent_for) : "since " + node_name(self_) + " started")
              + trouble_text(link),
          "start it; if it runs, check its log, its machine and the network to " + one.member.address
-             + "; if its disk is lost, see troupe " + (is_replaceable(id, voters) ? "member" : "recover") + " --help"});
+             + "; if its disk is lost,",
+         is_replaceable(id, voters) ? remedy::replace_member : remedy::recover});
 }
 
 void diagnosis::check_disk(const member_health& one) {
   const auto id = one.member.id;
   const auto disk = "the disk of " + node_name(id);
+  if (one.fault() == disk_fault::missing_files)
+    return; // `check_files` has named it.
   if (one.is_disk_full.value_or(false))
-    problems_.push_back({"disk_full", id, disk + " is full",
-                         "free some space on that disk, or enlarge it; delete nothing in the data directory"});
+    problems_.push_back({"disk_full", id, disk + ' ' + std::string{in_words(one.fault())},
+                         advice_for_disk(one.fault()) + "; delete nothing in the data directory"});
   else if (one.report && one.report->sync_pending_for >= hanging_sync)
     problems_.push_back({"disk_hangs", id,
                          disk + " hangs: a sync has not finished for " + rounded_time(one.report->sync_pending_for),
@@ -359,13 +432,6 @@ void diagnosis::check_log(const member_health& one) {
                          node_name(id) + " lags: it has been behind for " + rounded_time(led->behind_for)
                              + ", and lacks " + std::to_string(one.lag.value_or(0)) + " entries",
                          "wait while that number falls; otherwise check its processor, disk and network"});
-}
-
-void diagnosis::check_clients(const member_health& one) {
-  if (one.report && one.report->is_at_client_limit)
-    problems_.push_back({"clients_full", one.member.id,
-                         node_name(one.member.id) + " refuses new clients: it has reached its limit of connections",
-                         "look for leaked connections, or raise its --max-clients and its limit of open files"});
 }
 
 } // namespace troupe::resp

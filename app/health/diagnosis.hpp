@@ -4,6 +4,8 @@
 #pragma once
 
 #include "app/health/health_report.hpp"
+#include "app/health/problem.hpp"
+#include "troupe/shard_map.hpp"
 
 namespace troupe::resp {
 
@@ -19,31 +21,27 @@ struct member_health {
   std::optional<bool> is_disk_full = {};
   std::optional<std::int64_t> clock_offset = {}; ///< Microseconds ahead of the median clock.
   std::optional<instant> reported_after = {};    ///< See `member_record`. Nothing for the diagnosing node.
-};
 
-struct cluster_problem {
-  std::string_view code; ///< docs/operate/troubleshoot.md lists them.
-  peer_id node;          ///< `nobody` if it is the whole cluster's.
-  std::string text;
-  std::string remedy;
+  /// Returns why its disk counts as full; `none` if it reports no cause.
+  [[nodiscard]] disk_fault fault() const { return report ? report->full_disk_cause : disk_fault::none; }
 };
 
 /// Returns "300 ms", "7 s" or "10 min".
 [[nodiscard]] std::string rounded_time(duration span);
 /// Returns "node 2", "nodes 2 and 3", or "nodes 2, 3 and 4".
 [[nodiscard]] std::string node_names(const std::vector<peer_id>& ids);
-/// Returns "the disk of node 2 is full", or the plural.
-[[nodiscard]] std::string full_disks_text(const std::vector<peer_id>& ids);
 
 class diagnosis {
 public:
   /// Links must stay as they are for this long to count as a partition. Until then they may just be reconnecting.
   static constexpr duration partition_after = std::chrono::seconds{3};
+  /// A link keeps breaking from this many `link_report::recent_breaks` on.
+  static constexpr std::uint64_t unstable_after = 3;
   /// A follower lags if it lacks a committed entry for this long.
   static constexpr duration lagging_after = std::chrono::seconds{5};
 
-  /// `peer` may be newer than `records`.
-  diagnosis(const peer_state& peer, const health_records& records);
+  /// `peer` may be newer than `records`. `shards` is null unless the node is sharded.
+  diagnosis(const peer_state& peer, const health_records& records, const shard_map* shards = nullptr);
 
   /// Adds the reasons for which the state machine refuses writes.
   void check_store(bool is_importing, bool is_memory_full);
@@ -58,13 +56,14 @@ public:
 private:
   void list_members(const peer_state& peer, const health_records& records);
   void center_clocks();
+  void check_files(const shard_map* shards);
   void check_leader();
   void check_disk_space();
   void check_links(const member_health& observer);
+  void check_breaks(const member_health& observer);
   void check_contact(const member_health& one);
   void check_disk(const member_health& one);
   void check_log(const member_health& one);
-  void check_clients(const member_health& one);
   void check_clocks();
 
   [[nodiscard]] const member_health* find(peer_id id) const;
@@ -73,6 +72,8 @@ private:
   [[nodiscard]] const health_report* leader_report() const;
   /// Returns the report of a leader that refuses writes for full disks, also in a data group; null if none does.
   [[nodiscard]] const health_report* leader_without_disk_space() const;
+  /// Returns the cause of each full disk that `leader` knows.
+  [[nodiscard]] std::map<peer_id, disk_fault> faults_at(const health_report& leader) const;
   [[nodiscard]] bool is_running(peer_id id) const;
   [[nodiscard]] bool has_problem(peer_id id) const;
   void add_partition(cluster_problem found, peer_id from, peer_id to);

@@ -102,25 +102,31 @@ cluster_problem leaderless_problem(const sharding::shard_view& view, const peer_
   if (!absent.split.empty())
     return {"group_down", nobody, text, needs + absent.cause() + "; repair the network between them"};
   if (absent.all.size() - members_that_are(replica_health::damaged, view, group).size() < absent.quorum())
-    return {"group_down", nobody, text,
-            needs + absent.cause() + "; too many logs are damaged, so see troupe shard repair " + troupe::text(group)};
+    return {"group_down",         nobody,       text, needs + absent.cause() + "; too many logs are damaged, so",
+            remedy::repair_group, group.value()};
   if (absent.unreachable.empty())
     return {"group_down", nobody, text, needs + absent.cause() + "; keep them running, and check their logs"};
-  return {"group_down", nobody, text,
-          needs + absent.cause() + "; start what has stopped, or repair the network; if disks are lost for good, see "
-              + "troupe shard repair " + troupe::text(group)};
+  return {"group_down",
+          nobody,
+          text,
+          needs + absent.cause() + "; start what has stopped, or repair the network; if disks are lost for good,",
+          remedy::repair_group,
+          group.value()};
 }
 
 cluster_problem repair_problem(const sharding::shard_view& view, group_id group) {
   const auto survivor = view.map->groups.at(group).repair->survivor;
   const auto text = "group " + troupe::text(group) + " is being repaired, and "
       + troupe::text(std::ranges::count(view.map->owners, group)) + " of its shards do not serve yet";
-  const auto command = "troupe shard repair " + troupe::text(group);
   if (survivor == nobody || view.connected.contains(survivor))
-    return {"group_down", nobody, text, command + " shows the progress"};
-  return {"group_down", nobody, text,
-          "start " + node_name(survivor) + ", which has their copies; if it is lost too, wait a minute and give "
-              + command + " again"};
+    return {"group_down", nobody, text, "wait, and", remedy::follow_repair, group.value()};
+  return {"group_down",
+          nobody,
+          text,
+          "start " + node_name(survivor)
+              + ", which has their copies; if it is lost too, wait a minute and begin again:",
+          remedy::repair_group,
+          group.value()};
 }
 
 } // namespace
@@ -208,11 +214,6 @@ std::string why_shard_is_busy(const sharding::shard_view* view, shard_id shard, 
     return many + ", since " + obstacle;
   const auto group = awaited_group(*view, shard);
   const auto leader = live_leader_of(*view, group);
-  const auto full = members_that_are(replica_health::disk_full, *view, group);
-  const auto others = members_that_are(replica_health::sound, *view, group);
-  const bool lacks_room = std::ranges::count(full, leader) > 0 || others.size() < absent_voters{*view, group}.quorum();
-  if (is_write && !full.empty() && lacks_room)
-    return full_disks_text(full);
   return many + " for group " + troupe::text(group) + ", which " + node_name(leader) + " leads";
 }
 

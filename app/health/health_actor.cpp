@@ -45,7 +45,7 @@ disk_gauge::behavior_type measure_disk(disk_gauge::pointer self, const std::stri
 }
 
 using health_handle =
-    health_listener::extend<caf::reacts_to<health_due>, caf::reacts_to<client_limit>, caf::reacts_to<reports_wanted>,
+    health_listener::extend<caf::reacts_to<health_due>, caf::reacts_to<service_state>, caf::reacts_to<reports_wanted>,
                             caf::reacts_to<peer_news>, caf::reacts_to<action::report_memory>>;
 
 /// One round: it polls the links, then asks the peer, and then reports. At most one round is under way.
@@ -78,7 +78,7 @@ private:
           monitor_.want_reports();
           begin_round();
         },
-        [this](client_limit m) { monitor_.note_client_limit(m.is_reached); },
+        [this](const service_state& m) { monitor_.note(m); },
         [this](const action::report_memory& m) {
           monitor_.note_memory(*m.report);
           if (m.is_urgent)

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/link/dialer.hpp"
+#include "app/health/hold_watch.hpp"
 #include "app/health/memory_report.hpp"
 #include "app/health/report.hpp"
 
@@ -22,15 +23,10 @@ struct health_updated {
   std::string why_reads_are_busy;
 };
 
-/// Whether the node has reached its limit of client connections.
-struct client_limit {
-  bool is_reached = false;
-};
-
 /// A client waits for the members, so all of them are to report at once.
 struct reports_wanted {};
 
-using health_reporter = caf::typed_actor<caf::reacts_to<client_limit>, caf::reacts_to<reports_wanted>,
+using health_reporter = caf::typed_actor<caf::reacts_to<service_state>, caf::reacts_to<reports_wanted>,
                                          caf::reacts_to<action::report_memory>>;
 using health_subscriber = caf::typed_actor<caf::reacts_to<health_updated>>;
 
@@ -40,7 +36,7 @@ health_reporter spawn_health_actor(caf::actor_system& system, const node_actor& 
 
 } // namespace troupe::resp
 
-TROUPE_LOCAL_MESSAGE(resp::client_limit)
+TROUPE_LOCAL_MESSAGE(resp::service_state)
 TROUPE_LOCAL_MESSAGE(resp::reports_wanted)
 TROUPE_LOCAL_MESSAGE(resp::action::report_memory)
 TROUPE_LOCAL_MESSAGE(resp::health_updated)

@@ -1,6 +1,7 @@
 #include "app/health/health_monitor.hpp"
 
 #include "actors/peer/member_clocks.hpp"
+#include "messages/disk_space.hpp"
 #include "messages/phrases.hpp"
 
 #include <algorithm>
@@ -33,6 +34,12 @@ void health_monitor::note(const inbound_links& links) {
     if (link.is_of_old_release || !link.is_up)
       one.clock_base.reset();
   }
+}
+
+void health_monitor::note(const service_state& service) {
+  own_.is_at_client_limit = service.is_at_client_limit;
+  own_.certificate_ends_at = service.certificate_ends_at;
+  holds_.note(service);
 }
 
 // The clock is measured as NTP does it: the report is taken to be half a round trip old.
@@ -87,6 +94,12 @@ health_monitor::output health_monitor::step(const peer_state& peer, std::int64_t
     each.behind_for = now - one.reached_at;
   }
 
+  const auto lacks_room = [now](const auto& each) {
+    const auto* report = each.second.recent_report(now);
+    return report != nullptr && report->lacks_room;
+  };
+  own_.holds = holds_.step(peer, own_.lacks_room || std::ranges::any_of(members_, lacks_room), now);
+
   output out{encode(own_), {}, progress() != before ? busy_interval : idle_interval};
   own_.wants_reports = false;
   // After a pause of this process, a sync may only seem to hang.
@@ -104,6 +117,14 @@ link_report health_monitor::report_links(peer_id id, member& one, instant now) c
   link.messages = one.outbound.messages;
   link.bytes = one.outbound.bytes;
   link.trouble = one.outbound.trouble;
+  if (before != nullptr && now - one.broke_at < breaks_recur_within)
+    link.recent_breaks = before->recent_breaks;
+  if (const auto known = std::exchange(one.breaks, one.outbound.breaks); one.breaks > known) {
+    link.recent_breaks += one.breaks - known;
+    one.broke_at = now;
+  }
+  if (link.recent_breaks > 0)
+    link.last_break = one.outbound.last_break;
   if (const auto* report = one.recent_report(now))
     link.echo = report->stamp + microseconds_at(now) - microseconds_at(one.reported_at);
   return link;
@@ -120,9 +141,13 @@ void health_monitor::log_disks(std::vector<log_line>& lines, instant now) {
       continue;
     }
     const auto node = " node=" + std::to_string(id.value());
+    const auto* report = one.recent_report(now);
+    const bool knows_cause = report != nullptr && report->full_disk_cause != disk_fault::none;
+    const auto cause = knows_cause ? " cause=" + std::string{name_of(report->full_disk_cause)} : "";
     if (const bool is_full = own_.has_full_disk(id); std::exchange(one.is_logged_full, is_full) != is_full)
-      lines.push_back({is_full, (is_full ? "event=follower_disk_full" : "event=follower_disk_has_room") + node});
-    if (const auto* report = one.recent_report(now))
+      lines.push_back(
+          {is_full, is_full ? "event=follower_disk_full" + node + cause : "event=follower_disk_has_room" + node});
+    if (report != nullptr)
       log_pace(lines, id, *report, one.logged_pace);
   }
 }

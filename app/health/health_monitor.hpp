@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/health/health_report.hpp"
+#include "app/health/hold_watch.hpp"
 
 #include <memory>
 
@@ -35,7 +36,7 @@ public:
   void want_reports() { own_.wants_reports = true; }
   void note_disk_space(std::optional<std::uint64_t> free_bytes) { own_.disk_free_bytes = free_bytes; }
   void note_memory(const memory_report& report) { own_.memory = report; }
-  void note_client_limit(bool is_reached) { own_.is_at_client_limit = is_reached; }
+  void note(const service_state& service);
 
   /// Composes the next report. `wall_time` is in microseconds since 1970.
   [[nodiscard]] output step(const peer_state& peer, std::int64_t wall_time, instant now);
@@ -48,6 +49,8 @@ private:
     link_traffic outbound;
     std::optional<inbound_link> inbound;
     instant links_changed_at{};
+    std::uint64_t breaks = 0; ///< `link_traffic::breaks` at the last step.
+    instant broke_at{};       ///< When that last rose.
     std::optional<health_report> report;
     instant reported_at{};
     std::optional<std::int64_t> clock_base; ///< Its wall clock minus this node's monotonic clock, in microseconds.
@@ -67,6 +70,7 @@ private:
 
   peer_id self_;
   health_report own_;
+  hold_watch holds_;
   std::map<peer_id, member> members_; ///< Without this node.
   disk_pace logged_pace_ = disk_pace::normal;
   instant stepped_at_{};

@@ -52,6 +52,8 @@ void visit_members(Visitor& visit, Part& of) {
     all(of.group, of.growth);
   else if constexpr (std::is_same_v<plain, follower_report>)
     all(of.id, of.match, of.is_connected, of.behind_for);
+  else if constexpr (std::is_same_v<plain, lasting_hold>)
+    all(of.cause, of.subject, of.lasted);
   else
     all(of.first, of.second);
 }
@@ -76,7 +78,17 @@ void visit_memory_details(auto& visit, auto& of) {
       of.max_memory_flag, of.policy_flag, of.policy, of.is_policy_set);
 }
 
+/// Passes the members that release 0.6 has appended.
+void visit_causes(auto& visit, auto& of) {
+  const auto all = [&](auto&... members) { (visit(members), ...); };
+  all(of.full_disk_cause, of.missing_file, of.snapshot_lacks_memory, of.certificate_ends_at, of.holds);
+  for (auto& each : of.links)
+    all(each.recent_breaks, each.last_break);
+}
+
 struct report_writer {
+  void operator()(disk_fault value) { out.put(static_cast<std::uint8_t>(value)); }
+  void operator()(hold_cause value) { out.put(static_cast<std::uint8_t>(value)); }
   void operator()(bool value) { out.flag(value); }
   void operator()(std::uint64_t value) { out.put(value); }
   void operator()(std::int64_t value) { out.put(static_cast<std::uint64_t>(value)); }
@@ -103,6 +115,8 @@ struct report_writer {
 };
 
 struct report_reader {
+  void operator()(disk_fault& value) { value = disk_fault{in.take<std::uint8_t>()}; }
+  void operator()(hold_cause& value) { value = hold_cause{in.take<std::uint8_t>()}; }
   void operator()(bool& value) { value = in.flag(); }
   void operator()(std::uint64_t& value) { value = in.take<std::uint64_t>(); }
   void operator()(std::int64_t& value) {
@@ -145,6 +159,9 @@ void health_report::update(const peer_state& peer) {
   applied = peer.applied;
   can_vote = peer.has_say;
   full_disks = peer.full_disks;
+  full_disk_cause = peer.full_disk_cause;
+  missing_file = peer.missing_file;
+  snapshot_lacks_memory = peer.snapshot_lacks_memory;
   lacks_room = peer.lacks_room;
   recent_sync = peer.sync_times.count() > 0 ? std::optional{peer.recent_sync} : std::nullopt;
   is_disk_slow = peer.sync_times.count() >= fewest_slow_syncs && peer.recent_sync >= slow_sync
@@ -189,8 +206,11 @@ std::string encode(const health_report& report) {
   report_writer write{wire_writer{bytes}};
   write(report);
   visit_appended(write, report);
-  if (report.memory && !report.memory->counts_process)
+  if (report.memory && report.memory->counts_process)
+    return bytes;
+  if (report.memory)
     visit_memory_details(write, *report.memory);
+  visit_causes(write, report);
   return bytes;
 }
 
@@ -204,6 +224,8 @@ std::optional<health_report> decode_health_report(std::string_view bytes) {
     report.memory->counts_process = true;
   else if (report.memory)
     visit_memory_details(read, *report.memory);
+  if (!read.in.complete())
+    visit_causes(read, report);
   return read.in.sound() ? std::optional{std::move(report)} : std::nullopt;
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/link/traffic.hpp"
+#include "app/health/hold.hpp"
 #include "app/health/memory_report.hpp"
 #include "troupe/client_messages.hpp"
 
@@ -19,6 +20,9 @@ inline constexpr duration slow_sync = std::chrono::milliseconds{100};
 /// A disk hangs if one sync has been under way for this long.
 inline constexpr duration hanging_sync = std::chrono::seconds{1};
 
+/// A link that has held for this long is stable again.
+inline constexpr duration breaks_recur_within = std::chrono::seconds{20};
+
 /// The reporter's two links with one member.
 struct link_report {
   peer_id peer;
@@ -30,6 +34,8 @@ struct link_report {
   std::string trouble = {};
   /// That member's last `stamp`, plus the time that the reporter has held it. The member derives the round trip.
   std::optional<std::int64_t> echo = {};
+  std::uint64_t recent_breaks = 0; ///< Of the outbound link, while each follows the last within `breaks_recur_within`.
+  std::string last_break = {};
 };
 
 /// One follower, as its leader sees it.
@@ -75,6 +81,12 @@ struct health_report {
   std::optional<memory_report> memory;
   std::vector<std::pair<log_index, term_number>> terms;
   std::vector<std::pair<std::int64_t, std::string>> events; ///< Log lines, with times like `stamp`.
+  // Release 0.5 ends here.
+  disk_fault full_disk_cause = disk_fault::none;
+  std::string missing_file;
+  bool snapshot_lacks_memory = false;
+  std::optional<std::int64_t> certificate_ends_at; ///< See `service_state`.
+  std::vector<lasting_hold> holds;
 
   /// Replaces all that the peer knows. The rest stays.
   void update(const peer_state& peer);

@@ -10,11 +10,6 @@ namespace troupe::resp {
 
 namespace {
 
-std::string memory_in_words(std::int64_t bytes) {
-  constexpr std::int64_t mib = std::int64_t{1} << 20;
-  return bytes % mib == 0 || bytes > 16 * mib ? std::to_string(bytes / mib) + " MiB" : std::to_string(bytes) + " bytes";
-}
-
 std::string limit_in_words(std::int64_t bytes) {
   return bytes == 0 ? "none" : memory_in_words(bytes);
 }
@@ -97,6 +92,11 @@ void add_cache_notes(std::vector<memory_note>& notes, const memory_reports& node
 }
 
 } // namespace
+
+std::string memory_in_words(std::int64_t bytes) {
+  constexpr std::int64_t mib = std::int64_t{1} << 20;
+  return bytes % mib == 0 || bytes > 16 * mib ? std::to_string(bytes / mib) + " MiB" : std::to_string(bytes) + " bytes";
+}
 
 std::optional<memory_cause> find_memory_cause(const memory_reports& voters) {
   const auto budget_of = [](const auto& each) {

@@ -14,11 +14,14 @@ namespace troupe::resp {
 
 using memory_reports = std::map<peer_id, memory_report>;
 
+/// Returns "512 MiB", or a small odd size in bytes.
+[[nodiscard]] std::string memory_in_words(std::int64_t bytes);
+
 /// Why writes get OOM, or would next.
 struct memory_cause {
   peer_id node;
   std::string text; ///< Begins with "node" and its id.
-  std::string remedy;
+  std::string advice;
   bool is_obvious = false; ///< Redis's own error says as much, at any node.
 };
 

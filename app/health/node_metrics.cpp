@@ -36,6 +36,13 @@ metric_value clock_errors_by_member(from s) {
   return all;
 }
 
+metric_value full_disk_by_cause(from s) {
+  labelled_values all{"cause"};
+  for (const auto each : {disk_fault::no_space, disk_fault::no_inodes, disk_fault::quota, disk_fault::missing_files})
+    all.values.emplace_back(std::string{name_of(each)}, s.peer.full_disk_cause == each);
+  return all;
+}
+
 /// Returns nothing on a node that is not sharded.
 template <class Read>
 metric_value of_shards(from s, Read read) {
@@ -144,11 +151,16 @@ constexpr metric_spec<node_status> node_metric_specs[] = {
     {"disk_free_bytes", "raft:raft_disk_free_bytes", "Room in the data directory's file system.",
      READ(s.disk_free_bytes)},
     {"disk_full", "raft:raft_disk_full", "1 while this node's disk is full.", READ(lacks_disk_space(s.peer))},
+    {"disk_full_cause", "", "1 for the cause for which this node's disk counts as full.", full_disk_by_cause},
+    {"snapshot_lacks_memory", "", "1 from a snapshot that was abandoned for lack of memory until one succeeds.",
+     READ(s.peer.snapshot_lacks_memory)},
     // INFO's released name for this follows it.
     {"raft_can_vote", "raft:raft_can_vote", "0 while this node's damaged log waits for repair.", READ(s.peer.has_say)},
 
     {"link_up", "", "1 while the connection to another node is open.", by_link<&link_traffic::is_up>},
     {"link_connects_total", "", "Connections opened to another node.", by_link<&link_traffic::connects>},
+    {"link_breaks_total", "", "Connections opened again to a node that had not restarted.",
+     by_link<&link_traffic::breaks>},
     {"link_sent_messages_total", "", "Messages sent to another node.", by_link<&link_traffic::messages>},
     {"link_sent_bytes_total", "", "Bytes sent to another node.", by_link<&link_traffic::bytes>},
 

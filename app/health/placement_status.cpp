@@ -44,18 +44,22 @@ bool has_half_of_voters(const peer_state& root, const std::set<peer_id>& nodes) 
   return among > 0 && 2 * among >= voters;
 }
 
-std::string remedy_for_zones(const sharding::shard_view& view) {
+cluster_problem zone_risk(const sharding::shard_view& view, const std::string& text) {
   sharding::cluster_facts facts{.nodes = {}, .zones = view.zones};
   for (const auto id : view.connected)
     facts.nodes[id] = {{id}};
   for (const auto& [id, zone] : view.zones)
     facts.nodes[id] = {{id}};
   if (2 * sharding::zone_limit(facts, view.map->replicas) >= view.map->replicas)
-    return "there are too few zones for " + troupe::text(view.map->replicas)
-        + " replicas; add nodes in another zone, and run troupe shard rebalance";
+    return {"zone_risk", nobody, text,
+            "there are too few zones for " + troupe::text(view.map->replicas)
+                + " replicas; add nodes in another zone, and",
+            remedy::rebalance};
   if (view.map->notes.zones.empty())
-    return "zones count from feature level 3 on; run troupe upgrade finish, and then troupe shard rebalance";
-  return view.map->shards_to_move() > 0 ? "wait until the shards have moved" : "run troupe shard rebalance";
+    return {"zone_risk", nobody, text, "zones count from feature level 3 on;", remedy::upgrade_and_rebalance};
+  if (view.map->shards_to_move() > 0)
+    return {"zone_risk", nobody, text, "wait until the shards have moved"};
+  return {"zone_risk", nobody, text, "", remedy::rebalance};
 }
 
 } // namespace
@@ -90,10 +94,8 @@ std::vector<cluster_problem> placement_problems(const sharding::shard_view& view
   for (const auto& [name, nodes] : nodes_by_zone(view)) {
     const auto stopped = shards_stopped_without(*view.map, nodes);
     if (const auto count = stopped.size(); count > 0)
-      problems.push_back(
-          {"zone_risk", nobody,
-           "the loss of zone " + name + " would stop " + troupe::text(count) + " shards: " + as_ranges(stopped),
-           remedy_for_zones(view)});
+      problems.push_back(zone_risk(
+          view, "the loss of zone " + name + " would stop " + troupe::text(count) + " shards: " + as_ranges(stopped)));
     else if (has_half_of_voters(root, nodes))
       problems.push_back(
           {"zone_risk", nobody,
@@ -103,11 +105,11 @@ std::vector<cluster_problem> placement_problems(const sharding::shard_view& view
   for (const auto id : view.connected)
     if (!view.zones.empty() && !view.zones.contains(id))
       problems.push_back({"no_zone", id, "node " + troupe::text(id) + " has no zone, so it counts as a zone of its own",
-                          "restart it with --zone NAME, and run troupe shard rebalance"});
+                          "", remedy::set_zone});
   return problems;
 }
 
-void add_repair_state(cluster_problem& unreachable, const sharding::shard_view& view) {
+void add_repair_state(cluster_problem& unreachable, const sharding::shard_view& view, audience reader) {
   const auto& map = *view.map;
   const auto id = unreachable.node;
   if (view.connected.contains(id))
@@ -118,14 +120,16 @@ void add_repair_state(cluster_problem& unreachable, const sharding::shard_view& 
   const bool has_begun = map.notes.absent.contains(id);
   if (has_begun && held == 0) {
     unreachable.text += "; the repair is done, and other nodes hold its shards";
-    unreachable.remedy =
-        "start it, and it gets shards again; if it is lost for good, run troupe member remove " + troupe::text(id);
+    unreachable.advice = "start it, and it gets shards again; if it is lost for good,";
+    unreachable.action = remedy::remove_member;
+    unreachable.subject = id.value();
   } else if (has_begun) {
     unreachable.text += "; a repair has begun, and " + troupe::text(held) + " of its shards still lack a copy";
   } else if (held > 0 && view.repair_after && view.repair_obstacle.why.empty()
              && view.connected.size() >= map.replicas) {
     unreachable.text += "; a repair of its " + troupe::text(held) + " shards is due after "
-        + rounded_time(*view.repair_after) + " of silence (--repair-after)";
+        + rounded_time(*view.repair_after) + " of silence "
+        + (reader == audience::server ? "(--repair-after)" : "(shard_options::repair_after)");
   }
 }
 

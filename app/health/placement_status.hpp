@@ -16,7 +16,7 @@ namespace troupe::resp {
 [[nodiscard]] std::vector<cluster_problem> placement_problems(const sharding::shard_view& view, const peer_state& root);
 
 /// Adds to the problem of an unreachable node whether the repair of its shards is due, under way or done.
-void add_repair_state(cluster_problem& unreachable, const sharding::shard_view& view);
+void add_repair_state(cluster_problem& unreachable, const sharding::shard_view& view, audience reader);
 
 /// Returns the result of a dry run as JSON: each group's shards and bytes now and afterwards, and what would move.
 [[nodiscard]] std::string dry_run_json(const shard_result& result);

@@ -24,7 +24,9 @@ report readiness_of(const report_source& node, const peer_state& peer) {
   if (node.is_sharded && (!node.status->shards || std::ranges::count(node.status->shards->map->owners, no_group) > 0))
     return {report::unavailable, "not ready: this node knows no group for some shards yet"};
   if (node.can_read)
-    return {report::ok, lacks_disk_space(peer) ? "ready, but this node's disk is full" : "ready"};
+    return {report::ok,
+            lacks_disk_space(peer) ? "ready, but this node's disk " + std::string{in_words(peer.full_disk_cause)}
+                                   : "ready"};
   if (peer.is_leader && peer.applied < peer.commit)
     return {report::undecided,
             "not ready: this node has " + std::to_string(peer.commit - peer.applied) + " committed entries to apply"};

@@ -99,7 +99,7 @@ void add_replica_problems(std::vector<cluster_problem>& problems, const sharding
   if (view.ahead.contains(id))
     problems.push_back({"time_ahead", nobody,
                         "the time of " + name + " is ahead of the clocks, so keys expire too early",
-                        "from feature level 3 on it is set back by itself: see troupe upgrade finish"});
+                        "from feature level 3 on it is set back by itself:", remedy::finish_upgrade});
 }
 
 } // namespace
@@ -164,14 +164,18 @@ std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, co
     problems.push_back(
         {"memory_full", id,
          "node " + troupe::text(id) + " is over its memory limit, so its shards refuse commands that take memory",
-         "delete keys, raise its --max-memory, or add nodes and run troupe shard rebalance"});
+         "delete keys, raise its --max-memory, or add nodes and", remedy::rebalance});
   for (const auto& each : sharding::draining_members(map))
     used.insert(each.id);
-  for (const auto& each : root.members)
-    if (!map.groups.empty() && view.connected.contains(each.id) && !used.contains(each.id))
-      problems.push_back({"no_shards", each.id, "node " + troupe::text(each.id) + " holds no shards",
-                          map.notes.absent.contains(each.id) ? "wait: it was silent, and gets shards again by itself"
-                                                             : "run troupe shard rebalance, or remove the node"});
+  for (const auto& each : root.members) {
+    if (map.groups.empty() || !view.connected.contains(each.id) || used.contains(each.id))
+      continue;
+    const auto text = "node " + troupe::text(each.id) + " holds no shards";
+    if (map.notes.absent.contains(each.id))
+      problems.push_back({"no_shards", each.id, text, "wait: it was silent, and gets shards again by itself"});
+    else
+      problems.push_back({"no_shards", each.id, text, "unless you are about to remove it,", remedy::rebalance});
+  }
   for (auto& each : placement_problems(view, root))
     problems.push_back(std::move(each));
   return problems;

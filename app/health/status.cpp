@@ -67,6 +67,8 @@ nlohmann::ordered_json member_json(const member_health& one, const node_status& 
   json["lag"] = or_null(one.lag);
   json["disk_free_bytes"] = or_null(report.disk_free_bytes);
   json["disk_full"] = or_null(one.is_disk_full);
+  if (one.fault() != disk_fault::none)
+    json["disk_full_cause"] = name_of(one.fault());
   const auto newest = status.memory.find(one.member.id);
   const auto memory = newest != status.memory.end() ? std::optional{newest->second} : report.memory;
   json["memory"] = memory ? memory_json(*memory) : nlohmann::ordered_json{};
@@ -118,10 +120,11 @@ void explain_full_memory(cluster_problem& full, const diagnosis& found, const no
   if (const auto cause = find_memory_cause(voters)) {
     full.text += "; " + cause->text;
     if (!status.shards || !cause->is_obvious || voters.at(cause->node).is_limit_too_low())
-      full.remedy = cause->remedy;
+      full = {full.code, full.node, full.text, cause->advice};
     if (const auto& policy = voters.at(cause->node).policy;
         std::max(status.peer.level, status.peer.promised_level) < 3 && !policy.empty() && policy != "noeviction")
-      full.remedy = "eviction needs feature level 3; upgrade every member, and run troupe upgrade finish";
+      full = {full.code, full.node, full.text,
+              "eviction needs feature level 3; upgrade every member, and run troupe upgrade finish"};
     if (!cause->is_obvious && cause->node != status.peer.id)
       return;
   }
@@ -140,13 +143,13 @@ void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const n
     if (each.code == "memory_full")
       explain_full_memory(each, found, status);
     else if (each.code == "unreachable" && status.shards)
-      add_repair_state(each, *status.shards);
+      add_repair_state(each, *status.shards, status.reader);
   for (const auto& each : problems)
     json["problems"].push_back(
         {{"code", each.code},
          {"node", or_null(each.node == nobody ? std::nullopt : std::optional{each.node.value()})},
-         {"text", each.text},
-         {"remedy", each.remedy}});
+         {"text", with_names_for(status.reader, each.text)},
+         {"remedy", remedy_text(each, status.reader)}});
 }
 
 } // namespace
@@ -174,6 +177,8 @@ std::string status_json(const node_status& status) {
   json["log_start"] = peer.log_start.value();
   json["snapshot"] = {{"index", peer.snapshot.value()}, {"bytes", peer.snapshot_bytes}};
   json["disk_full"] = lacks_disk_space(peer);
+  if (peer.full_disk_cause != disk_fault::none)
+    json["disk_full_cause"] = name_of(peer.full_disk_cause);
   json["can_vote"] = peer.has_say;
   json["has_say"] = peer.has_say;
   json["longest_leader_silence_us"] = microseconds(peer.longest_leader_silence);
@@ -189,7 +194,7 @@ std::string status_json(const node_status& status) {
                                  {"has_say", follower.has_say}});
   json["waits_for"] = nullptr;
   if (!peer.waits_for.empty())
-    json["waits_for"] = peer.waits_for;
+    json["waits_for"] = with_names_for(status.reader, peer.waits_for);
   json["feature_level"] = peer.level;
   json["promised_level"] = peer.promised_level;
   json["supported_level"] = peer.supported_level;
@@ -213,7 +218,8 @@ std::string status_json(const node_status& status) {
         {"nodes", tls.nodes}, {"clients", tls.clients}, {"expires_at", *tls.expires_at}, {"warning", nullptr}};
   if (!tls.warning.empty())
     json["tls"]["warning"] = tls.warning;
-  diagnosis found{peer, status.health ? *status.health : health_records{}};
+  diagnosis found{peer, status.health ? *status.health : health_records{},
+                  status.shards ? status.shards->map.get() : nullptr};
   found.check_store(status.is_importing, status.is_memory_full);
   add_diagnosis(json, found, status);
   json["notes"] = nlohmann::ordered_json::array();
@@ -221,7 +227,9 @@ std::string status_json(const node_status& status) {
     json["notes"].push_back({{"code", each.code}, {"text", each.text}});
   if (status.shards)
     json["shards"] = shards_json(*status.shards);
-  return json.dump();
+  if (status.reader == audience::embedder)
+    json["embedded"] = true;
+  return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace); // A path may be any bytes.
 }
 
 } // namespace troupe::resp

@@ -6,6 +6,7 @@
 #include "actors/shards/map/shard_view.hpp"
 #include "app/health/memory_holders.hpp"
 #include "app/health/memory_report.hpp"
+#include "app/health/problem.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <chrono>
@@ -49,6 +50,7 @@ struct node_status {
   memory_holders holders = {};
   instant now = {};                             ///< When `peer` had arrived.
   std::map<peer_id, memory_report> memory = {}; ///< The recent reports, this node's included.
+  audience reader = audience::server;
 
   /// Sets these three. `records` may be null.
   void set_health(std::shared_ptr<const health_records> records);

@@ -1,8 +1,8 @@
 // troupe/http.hpp: the HTTP service of an embedded node, with an actor in the gateway's place.
+#include "actors/link/url_password.hpp"
 #include "actors/loop/loop_actor.hpp"
 #include "actors/running_node.hpp"
 #include "actors/tls/secrets.hpp"
-#include "app/health/embedded_status.hpp"
 #include "app/health/health_actor.hpp"
 #include "app/health/metric.hpp"
 #include "app/http/service.hpp"
@@ -48,7 +48,9 @@ using reporter_handle =
 class reporter : public on_loop<reporter_handle::base> {
 public:
   reporter(caf::actor_config& config, node_actor node, bool is_sharded, reporter_options options)
-      : on_loop{config}, node_{std::move(node)}, is_sharded_{is_sharded}, options_{std::move(options)} {}
+      : on_loop{config}, node_{std::move(node)}, is_sharded_{is_sharded}, options_{std::move(options)} {
+    status_.reader = resp::audience::embedder;
+  }
 
 private:
   behavior_type make_behavior() override {
@@ -57,7 +59,7 @@ private:
     return {
         [](const sharding::shard_outcomes&) {},
         [this](const sharding::shard_news& m) { status_.shards = m.view ? m.view : status_.shards; },
-        [this](const resp::health_updated& m) { status_.set_health(m.records); },
+        [this](const resp::health_updated& m) { note_health(m); },
         [this](const credentials_reloaded& m) { options_.credentials = m.credentials; },
         [this](const resp::report_order& order) {
           request(node_, caf::infinite, ask_state{})
@@ -67,6 +69,14 @@ private:
   }
 
   void on_exit() override { node_ = nullptr; }
+
+  void note_health(const resp::health_updated& update) {
+    status_.set_health(update.records);
+    resp::service_state service{.shards = status_.shards};
+    if (const auto& own = options_.credentials; own && !own->expiry_warning(std::time(nullptr)).empty())
+      service.certificate_ends_at = own->expires_at();
+    send(caf::actor_cast<resp::health_reporter>(current_sender()), std::move(service));
+  }
 
   // No query is known to be harmless for the program's state machine. So readiness goes by the leader's heartbeats.
   void reply(const resp::report_order& order, peer_state state) {
@@ -82,9 +92,6 @@ private:
     const auto refusal = [this](const resp::report_request& request) { return options_.refusal_of(request); };
     auto reports = resp::make_reports({&status_, is_sharded_, false, can_read, peer.applied.value(), metrics, refusal},
                                       order.requests);
-    for (std::size_t i = 0; i < reports.size(); ++i)
-      if (order.requests[i].subject == resp::report_subject::status && reports[i].outcome == report::ok)
-        reports[i].text = resp::embedded_status(reports[i].text);
     order.reply(std::move(reports));
   }
 
@@ -144,7 +151,8 @@ troupe::observer_maker troupe::serve_http(std::string listen, http_access access
   return [listen = std::move(listen), access = std::move(access)](const node_config& config) {
     const auto address = parse_endpoint(listen);
     if (!address)
-      throw std::invalid_argument{"serve_http: \"" + listen + "\" is no address; HOST:PORT or [V6]:PORT is"};
+      throw std::invalid_argument{"serve_http: \"" + without_password(listen)
+                                  + "\" is no address; HOST:PORT or [V6]:PORT is"};
     if (access.tls != tls_mode::off && config.certificates.certificate.empty())
       throw std::invalid_argument{"serve_http: tls needs node_config::certificates"};
     if (access.wants_client_certificates && access.tls != tls_mode::require)

@@ -1,5 +1,7 @@
 #include "app/node/command_statistics.hpp"
 
+#include "messages/phrases.hpp"
+
 #include <algorithm>
 #include <bit>
 #include <cmath>
@@ -68,6 +70,10 @@ void command_statistics::error(std::string_view text) {
     text.remove_prefix(1);
   text = text.substr(0, most_code_bytes);
   const auto word = text.substr(0, text.find_first_of(" \r"));
+  // A store's refusals arrive as finished replies.
+  refusals_.add(hold_cause::memory, word == "OOM");
+  refusals_.add(hold_cause::script_queue, text.starts_with(phrases::script_waited_too_long));
+  refusals_.add(hold_cause::kept_replies, text.starts_with(phrases::too_many_kept_replies));
   if (const auto found = errors_.find(word); found != errors_.end())
     ++found->second;
   else if (errors_.size() < most_errors)

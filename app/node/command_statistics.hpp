@@ -2,6 +2,8 @@
 /// How often commands are called and how long they take, for INFO and LATENCY HISTOGRAM.
 #pragma once
 
+#include "app/health/hold.hpp"
+
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -9,6 +11,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 namespace troupe::resp {
@@ -63,6 +66,10 @@ public:
   void rejected(std::size_t command) { ++counts_[command].rejected; }
   /// Counts an error reply. `text` may include or omit the leading `-`.
   void error(std::string_view text);
+  /// Notes why a command was refused, for the node's health report.
+  void refused(hold_cause cause) { refusals_.add(cause); }
+  /// Returns the causes since the last call.
+  [[nodiscard]] hold_causes take_refusals() { return std::exchange(refusals_, {}); }
 
   [[nodiscard]] const std::vector<command_count>& counts() const { return counts_; }
   [[nodiscard]] const std::map<std::string, std::uint64_t, std::less<>>& errors() const { return errors_; }
@@ -79,6 +86,7 @@ public:
 private:
   std::vector<command_count> counts_;
   std::map<std::string, std::uint64_t, std::less<>> errors_; ///< Counts by error code.
+  hold_causes refusals_;
   std::uint64_t total_calls_ = 0;
   std::uint64_t total_errors_ = 0;
   std::uint64_t looked_at_ = 0;

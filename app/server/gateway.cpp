@@ -2,6 +2,7 @@
 
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
+#include "app/admin/service_state.hpp"
 #include "app/health/health_report.hpp"
 #include "app/health/placement_status.hpp"
 #include "app/server/store_visitor.hpp"
@@ -383,8 +384,11 @@ void gateway::note_members(const membership& members) {
 void gateway::note_health(const health_updated& update) {
   health_ = update.records;
   store_limit(); // The disk may have been full, or the level too low.
-  if (const bool is_reached = server_.size() >= most_clients(); is_reached != std::exchange(is_at_limit_, is_reached))
-    send(health_actor_, client_limit{is_reached});
+  auto service = take_service_state(server_.node(), now());
+  service.is_at_client_limit = server_.size() >= most_clients();
+  if (const auto& own = options_.credentials; own && !own->expiry_warning(unix_microseconds() / 1'000'000).empty())
+    service.certificate_ends_at = own->expires_at();
+  send(health_actor_, std::move(service));
   server_.node().why_writes_are_busy = update.why_writes_are_busy;
   server_.node().why_reads_are_busy = update.why_reads_are_busy;
   event::memory_reported others;

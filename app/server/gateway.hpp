@@ -187,7 +187,6 @@ private:
   caf::actor_addr relay_;                              ///< The sender of the stores' events.
   std::shared_ptr<const health_records> health_;       ///< Null until the first report.
   health_reporter health_actor_;
-  bool is_at_limit_ = false; ///< The last `client_limit` that was sent.
   instant started_;
   std::uint64_t question_ = 0;        ///< The number of the last one for the peer's state.
   std::optional<instant> answer_due_; ///< Until it has ended.

@@ -129,6 +129,7 @@ void server::take_turns() {
 /// The client that holds most makes room: commands that never end cannot keep out those that do.
 void server::limit_input() {
   while (auto* holder = clients_.excess_input_holder()) {
+    node_.statistics.refused(hold_cause::input);
     if (holder->core.dismissal().empty() && !holder->is_evicted)
       handle(event::dismiss{holder->id(), too_much_input}, *holder);
     else

@@ -31,6 +31,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach node {{ $labels.peer }}."
           description: Check that node, the firewall and the certificates. The log's link_waiting lines give the cause.
+      - alert: TroupeLinkKeepsBreaking
+        expr: increase(troupe_link_breaks_total[5m]) > 10
+        labels: {severity: warning}
+        annotations:
+          summary: The link from {{ $labels.instance }} to node {{ $labels.peer }} keeps breaking.
+          description: Check the MTU, packet loss, proxies and firewalls between them.
       - alert: TroupeLeaderChangesOften
         expr: >-
           max by (job) (increase(troupe_raft_leader_changes_total[15m])) > 4
@@ -64,12 +70,18 @@ groups:
           summary: The log of {{ $labels.instance }} was damaged, and no leader has repaired it.
           description: Check its disk. Keep the other nodes running until the repair is done.
       - alert: TroupeDiskIsFull
-        expr: troupe_disk_full == 1
+        expr: troupe_disk_full == 1 unless ignoring (cause) troupe_disk_full_cause{cause="missing_files"} == 1
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: The disk of {{ $labels.instance }} is full.
-          description: Free or add room, but delete nothing in the data directory. The node recovers by itself.
+          description: Free space, inodes or quota, as troupe status says. Delete nothing in the data directory.
+      - alert: TroupeFilesAreMissing
+        expr: troupe_disk_full_cause{cause="missing_files"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: Files that {{ $labels.instance }} needs for a restart were deleted.
+          description: Back up now, and do not restart the node. Then follow troupe status.
       - alert: TroupeDiskFillsUp
         expr: predict_linear(troupe_disk_free_bytes[1h], 4 * 3600) < 0
         for: 30m

@@ -151,7 +151,7 @@ class LiveView {
       release: row => known(row.release, String),
       lag: row => known(row.lag, String),
       'last contact': row => known(row.last_contact_ms, span => spanInWords(span * 1000)),
-      'disk room': row => row.disk_full ? 'full' : known(row.disk_free_bytes, bytesInWords),
+      'disk room': row => row.disk_full ? (row.disk_full_cause ?? 'full').replace('no_space', 'full').replace('_', ' ') : known(row.disk_free_bytes, bytesInWords),
       'sync time': row => known(row.sync_us, spanInWords),
       'clock offset': row => known(row.clock_offset_ms, span => spanInWords(span * 1000)),
       data: row => known(row.memory?.data_bytes, bytesInWords),

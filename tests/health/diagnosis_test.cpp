@@ -2,9 +2,9 @@
 #include "actors/peer/latency_meter.hpp"
 #include "app/cli/members/applied_watch.hpp"
 #include "app/health/diagnosis.hpp"
-#include "app/health/health_monitor.hpp"
 #include "app/health/shard_status.hpp"
 #include "app/health/status.hpp"
+#include "tests/health/virtual_cluster.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -12,116 +12,6 @@
 #include <set>
 
 namespace troupe::diagnosis_test {
-
-namespace {
-
-using namespace std::chrono_literals;
-using lines = std::vector<std::string>;
-
-/// The bytes that release 0.4 appends to the report of an unsharded node without terms and events.
-constexpr std::size_t appended_bytes = 108;
-
-struct virtual_node {
-  peer_state peer;
-  resp::health_monitor monitor;
-  std::int64_t clock_ahead = 0;
-  bool is_running = true;
-  bool is_of_old_release = false;
-  bool is_of_0_3 = false;
-  lines log;
-};
-
-/// Node 1 leads, and all have 100 entries.
-struct virtual_cluster {
-  virtual_cluster() {
-    for (const std::uint64_t id : {1, 2, 3}) {
-      auto& peer = nodes[id].peer;
-      peer.id = peer_id{id};
-      peer.is_leader = id == 1;
-      peer.role = id == 1 ? "leader" : "follower";
-      peer.term = term_number{4};
-      peer.leader = peer_id{1};
-      peer.last = peer.durable = peer.commit = peer.applied = log_index{100};
-      for (const std::uint64_t member : {1, 2, 3})
-        peer.members.push_back({peer_id{member}, member_role::voter, "host" + std::to_string(member) + ":7100", {}});
-      if (id != 1)
-        at(1).followers.push_back({peer.id, peer.last, true});
-    }
-    run(3s);
-  }
-
-  peer_state& at(std::uint64_t id) { return nodes[id].peer; }
-
-  void lose_leader() {
-    for (auto& [id, node] : nodes) {
-      node.peer.leader = nobody;
-      node.peer.role = "candidate";
-      node.peer.is_leader = false;
-      node.peer.followers.clear();
-    }
-  }
-
-  void set_sync(std::uint64_t id, duration took) {
-    for (int i = 0; i < 5; ++i)
-      at(id).sync_times.add(at(id).recent_sync = took);
-  }
-
-  bool is_up(std::uint64_t from, std::uint64_t to) {
-    return nodes[from].is_running && nodes[to].is_running && !cuts.contains({from, to});
-  }
-
-  /// Each node reports once a second. A report takes 10 ms.
-  void run(std::chrono::seconds span) {
-    for (const auto until = now + span; now < until; now += 970ms)
-      for (auto& [id, node] : nodes) {
-        inbound_links inbound;
-        for (const auto& [other, its] : nodes)
-          if (other != id) {
-            node.monitor.note(link_traffic{peer_id{other}, is_up(id, other), 1, 1, 1, 7s});
-            inbound.members[peer_id{other}] = {is_up(other, id), its.is_of_old_release, 7s};
-          }
-        node.monitor.note(inbound);
-        auto out = node.monitor.step(node.peer, now.time_since_epoch() / 1us + node.clock_ahead, now);
-        out.report.resize(out.report.size() - (node.is_of_0_3 ? appended_bytes : 0));
-        for (const auto& line : out.lines)
-          node.log.push_back(line.text);
-        now += 10ms;
-        for (auto& [other, its] : nodes)
-          if (other != id && is_up(id, other) && !node.is_of_old_release)
-            its.monitor.note(health_frame{out.report, peer_id{id}}, now);
-      }
-  }
-
-  resp::diagnosis seen_by(std::uint64_t id) { return {at(id), *nodes[id].monitor.records(now)}; }
-
-  /// `groups` is that list of a sharded node's status.
-  node_status status_at(std::uint64_t id, const std::string& groups = {}) {
-    resp::node_status status{at(id)};
-    status.set_health(nodes[id].monitor.records(now));
-    status.now = now;
-    auto json = nlohmann::json::parse(resp::status_json(status));
-    if (!groups.empty())
-      json["shards"]["groups"] = nlohmann::json::parse(groups);
-    return read_status(json.dump()).value();
-  }
-
-  /// Returns the texts of the problems, a line each.
-  std::string problems(std::uint64_t id) {
-    const auto found = seen_by(id);
-    std::string all;
-    for (const auto& each : found.problems()) {
-      CHECK(!each.remedy.empty());
-      all += (all.empty() ? "" : "\n") + each.text;
-    }
-    return all;
-  }
-
-  std::map<std::uint64_t, virtual_node> nodes;
-  std::set<std::pair<std::uint64_t, std::uint64_t>> cuts; ///< The first cannot dial the second.
-  instant now{1h};
-};
-
-} // namespace
 
 TEST_CASE("A healthy cluster has no problems, and a follower knows each member's role and lag") {
   virtual_cluster three;
@@ -143,7 +33,7 @@ TEST_CASE("A follower that trails a growing log does not lag") {
   for (int i = 0; i < 20; ++i) {
     auto& leader = three.at(1);
     leader.followers[0].match = leader.followers[1].match = leader.commit;
-    leader.commit = leader.last = leader.last + 1'000'000;
+    leader.applied = leader.commit = leader.last = leader.last + 1'000'000;
     three.run(1s);
     CHECK(three.problems(1).empty());
   }
@@ -206,7 +96,7 @@ TEST_CASE("A node that nobody can dial does not advise a recovery") {
   three.run(6s);
   const auto first = three.seen_by(3).problems().at(0);
   CHECK(first.text.starts_with("no quorum"));
-  CHECK(first.remedy.starts_with("enough voters are running"));
+  CHECK(first.advice.starts_with("enough voters are running"));
 }
 
 TEST_CASE("A follower whose match the leader has not found yet does not lack the whole log") {
@@ -329,8 +219,10 @@ TEST_CASE("A report survives the wire without its control characters, and a cut 
   REQUIRE(read);
   report.release = "0.3?[2J";
   CHECK(encode(*read) == encode(report));
+  const auto end_of_0_5 = bytes.size() - cause_bytes(1);
   for (std::size_t size = 0; size < bytes.size(); ++size)
-    CHECK(resp::decode_health_report(bytes.substr(0, size)).has_value() == (size == bytes.size() - appended_bytes));
+    CHECK(resp::decode_health_report(bytes.substr(0, size)).has_value()
+          == (size == end_of_0_5 || size == end_of_0_5 - appended_bytes));
 }
 
 TEST_CASE("A wait ends when all have applied what any log held, by reports from after its start") {

@@ -4,6 +4,7 @@
 #include "app/health/group_health.hpp"
 #include "app/health/placement_status.hpp"
 #include "app/health/shard_status.hpp"
+#include "messages/disk_space.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>
@@ -67,7 +68,7 @@ struct ring {
       root.members.push_back({peer_id{id}, member_role::voter, {}, {}});
     lines all;
     for (const auto& each : resp::shard_problems(seen_by(node), root))
-      all.push_back(each.text + "; " + each.remedy);
+      all.push_back(each.text + "; " + remedy_text(each));
     return all;
   }
 
@@ -207,7 +208,7 @@ TEST_CASE("Status says whether the repair of an unreachable node is due, has beg
     auto view = all.seen_by(1);
     view.repair_after = repair_after;
     resp::cluster_problem problem{"unreachable", lost, "", ""};
-    resp::add_repair_state(problem, view);
+    resp::add_repair_state(problem, view, resp::audience::server);
     return problem.text;
   };
   CHECK(state(std::nullopt).empty());
@@ -240,9 +241,8 @@ TEST_CASE("A full disk is the cause only for the groups that it stops") {
   for (auto& [group, health] : all.reports[peer_id{3}].replicas)
     health = replica_health::disk_full;
   const auto view = all.seen_by(1);
-  CHECK(resp::why_shard_is_busy(&view, 2, true) == "the disk of node 3 is full");
-  CHECK(resp::why_shard_is_busy(&view, 2, false).starts_with("too many reads"));
-  CHECK(resp::why_shard_is_busy(&view, 0, true).starts_with("too many writes"));
+  REQUIRE(view.full_disks.size() == 1);
+  CHECK(disks_in_words(view.full_disks.at(group_id{3})) == "the disk of node 3 is full");
 }
 
 TEST_CASE("A report may lack the further fields, or have unknown ones, but no broken one") {

@@ -1,5 +1,4 @@
 // troupe::http within a process. tests/examples/upgrade_test.py has the rest.
-#include "app/health/embedded_status.hpp"
 #include "tests/library/jobs.hpp"
 #include "tests/library/nodes.hpp"
 #include "tests/support/http_get.hpp"
@@ -29,12 +28,6 @@ TEST_CASE("An embedded node's HTTP port asks for its password, and closes with t
   CHECK(code_of("/livez", "") == "closed");
   address = "nowhere";
   CHECK_THROWS_AS(one.start(0), std::invalid_argument);
-}
-
-TEST_CASE("Advice for an embedder has the library's names, and no flag or command of the server") {
-  CHECK(resp::advice_for_embedder("restart it with --zone NAME, and run troupe shard rebalance")
-        == "restart it with shard_options::zone, and call change_shards to rebalance");
-  CHECK(resp::advice_for_embedder("raise --max-clients; ask troupe status; see troupe backup") == "ask troupe status");
 }
 
 TEST_CASE("A sharded node that is embedded reports its shards over HTTP") {
