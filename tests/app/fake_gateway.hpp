@@ -47,10 +47,10 @@ public:
     std::optional<std::string> ended; ///< Why; empty if nothing is wrong.
   };
 
-  explicit fake_gateway(server_limits limits = {}) : core{(limits.is_sharded |= sharded_mode::is_on, limits), *this} {
+  explicit fake_gateway(server_limits limits = {}, feature_level level = highest_feature_level)
+      : core{(limits.is_sharded |= sharded_mode::is_on, limits), *this} {
     core.node().least_memory_limit = 0;
-    if (limits.is_sharded)
-      core.node().level = 2;
+    core.node().level = level;
   }
 
   // -- clients -------------------------------------------------------------------------------------------------------

@@ -7,6 +7,7 @@
 #include "app/connection/dispatch.hpp"
 #include "troupe/entry.hpp"
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <memory>
@@ -40,7 +41,7 @@ inline std::shared_ptr<const answer_list> carried_out(const request_batcher::sub
 
 inline std::shared_ptr<const answer_list> carried_out(const request_batcher::submission& batch, kv::store& store,
                                                       std::uint32_t from = 0, std::uint32_t count = 0xffffffff,
-                                                      feature_level level = 1) {
+                                                      feature_level level = highest_feature_level) {
   return carried_out(batch, [&](std::uint32_t) -> state_machine& { return store; }, from, count, level);
 }
 
@@ -65,6 +66,7 @@ public:
   };
 
   explicit fake_node(const commands::command_table& table = all_commands()) : known{table} {
+    known.level = highest_feature_level;
     known.now = instant{} + std::chrono::seconds{7};
     known.unix_microseconds = 7'000'000;
   }
@@ -117,7 +119,8 @@ public:
   void accept(std::uint64_t number) { receive(submission_accepted{number}); }
   /// Carries out operations `from` .. `from + count - 1` of a batch and answers them.
   void answer(std::uint64_t number, std::uint32_t from = 0, std::uint32_t count = 0xffffffff) {
-    receive(submission_answered{number, from, carried_out(batches.at(number), store, from, count)});
+    const auto level = std::max(known.level, 1U);
+    receive(submission_answered{number, from, carried_out(batches.at(number), store, from, count, level)});
   }
   void refuse(std::uint64_t number, refusal why, std::uint32_t from = 0) {
     receive(submission_refused{number, from, why});

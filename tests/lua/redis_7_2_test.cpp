@@ -1,4 +1,4 @@
-// Where Redis 7.0 and 7.2 differ, the feature level decides. `script/soak newer` compares far more with Redis 7.2.
+// Where Redis 7.0 and 7.2 differ, the feature level decides. `script/test redis-7.2` compares far more.
 #include "app/admin/info.hpp"
 #include "tests/lua/scripted_gateway.hpp"
 
@@ -15,7 +15,7 @@ namespace {
 
 /// Runs its test at feature levels 3 and 4. Replies come as one line, without the lengths of strings.
 struct at_both_levels : scripted_gateway {
-  at_both_levels() {
+  at_both_levels() : scripted_gateway{3} {
     SUBCASE("level 3") {}
     SUBCASE("level 4") {
       promised->set(core.node().level = 4);

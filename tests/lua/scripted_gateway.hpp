@@ -15,7 +15,7 @@ namespace troupe::resp {
 
 class scripted_gateway : public fake_gateway {
 public:
-  explicit scripted_gateway(feature_level level = 3) { core.node().level = level; }
+  explicit scripted_gateway(feature_level level = highest_feature_level) : fake_gateway{{}, level} {}
 
   /// Returns all that the client receives until nothing is under way.
   std::string run(std::uint64_t client, std::string_view commands) {

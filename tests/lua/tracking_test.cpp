@@ -10,7 +10,8 @@ namespace troupe::resp::tracking_test {
 namespace {
 
 struct tracked : scripted_gateway {
-  explicit tracked(const std::string& options = "", feature_level level = 3) : scripted_gateway{level} {
+  explicit tracked(const std::string& options = "", feature_level level = highest_feature_level)
+      : scripted_gateway{level} {
     run(reader, "HELLO 3\r\nCLIENT TRACKING ON " + options);
   }
 
@@ -48,7 +49,7 @@ TEST_CASE("The keys that any script or function reads are tracked, declared or n
 }
 
 TEST_CASE("Below feature level 4, a script's reads also track its declared keys, and count in their order") {
-  tracked node;
+  tracked node{"", 3};
   node.run(node.reader, "EVAL_RO \"return 1\" 1 d");
   CHECK(node.on("SET d 1").empty());
   node.run(node.reader, "EVAL \"redis.call('get','u')\" 1 d");

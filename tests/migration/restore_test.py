@@ -7,7 +7,7 @@ import unittest
 
 import redis.crc
 
-from servers import Case, Process, Relay, free_port, wait_for
+from servers import NEWEST_LEVEL, Case, Process, Relay, free_port, wait_for
 
 SETTINGS = {"maxmemory-policy": "allkeys-lfu", "notify-keyspace-events": "AKEn", "stream-node-max-entries": "7"}
 
@@ -31,7 +31,7 @@ def restore(case, node, *flags):
 
 
 def cache(case, policy, *flags, size=1):
-    return case.cluster(size, "--max-memory", "8MiB", "--max-memory-policy", policy, *flags, level=4)
+    return case.cluster(size, "--max-memory", "8MiB", "--max-memory-policy", policy, *flags, level=NEWEST_LEVEL)
 
 
 def count_in(output, words):
@@ -70,22 +70,22 @@ class RestoredLimit(Case):
                 ("ZADD", f"z{key}", i, f"{i:90}"), ("XADD", f"x{key}", "*", "f", "e" * 90)]])
 
     def test_what_fitted_under_a_limit_restores_under_it(self):
-        [source] = self.cluster(1, level=4)
+        [source] = self.cluster(1, level=NEWEST_LEVEL)
         self.fill_with_all_types(source)
         back_up(self, source)
         time.sleep(1)
         limit = data_bytes(source) + 1
         for size, flags in (1, []), (3, ["--sharded"]):
-            node = self.cluster(size, "--max-memory", f"{limit}B", *flags, level=4)[0]
+            node = self.cluster(size, "--max-memory", f"{limit}B", *flags, level=NEWEST_LEVEL)[0]
             restore(self, node).require_end(0)
             self.assertEqual(node("DBSIZE"), source("DBSIZE"))
-        [node] = self.cluster(1, "--max-memory", f"{limit * 99 // 100}B", level=4)
+        [node] = self.cluster(1, "--max-memory", f"{limit * 99 // 100}B", level=NEWEST_LEVEL)
         restore(self, node).require_end(1, "maxmemory", "Nothing was written")
         source("CONFIG", "SET", "maxmemory", limit * 110 // 100)
         restore(self, source, "--replace").require_end(0)
 
     def test_a_store_that_was_filled_until_it_refused(self):
-        [node] = self.cluster(1, "--max-memory", "8MiB", level=4)
+        [node] = self.cluster(1, "--max-memory", "8MiB", level=NEWEST_LEVEL)
         with self.assertRaisesRegex(Exception, "maxmemory"):
             node.ask_all(0, [("SET", f"{number:4}", "v" * 1000) for number in range(9000)])
         keys = node("DBSIZE")
@@ -94,7 +94,7 @@ class RestoredLimit(Case):
         restore(self, node).require_end(0, f"restored {keys} keys")
 
     def test_an_import_needs_only_the_live_bytes(self):
-        source, [node] = self.source(), self.cluster(1, "--max-memory", "8MiB", level=4)
+        source, [node] = self.source(), self.cluster(1, "--max-memory", "8MiB", level=NEWEST_LEVEL)
         words = ["import", "--from", source.address, "--at", node.address, "--finish"]
         fill(source, "a", 7600)
         source("SET", "more", "v" * 300_000)
@@ -106,7 +106,7 @@ class RestoredLimit(Case):
 
 class RestoredShards(Case):
     def test_the_keys_of_a_shard_travel_together(self):
-        source, nodes = self.source("--dbfilename", "saved.rdb"), self.cluster(3, "--sharded", level=4)
+        source, nodes = self.source("--dbfilename", "saved.rdb"), self.cluster(3, "--sharded", level=NEWEST_LEVEL)
         source("DEBUG", "POPULATE", 9000)
         source("SET", "key:1", "other", database=3)
         source("SAVE")
@@ -121,7 +121,7 @@ class RestoredShards(Case):
 
 class RestoredCache(Case):
     def test_an_empty_cache_takes_what_it_can_hold(self):
-        [source] = self.cluster(1, level=4)
+        [source] = self.cluster(1, level=NEWEST_LEVEL)
         fill(source, "lasting", 4000)
         fill(source, "page", 8000, "EX", 9000)
         source("SET", "huge", "v" * (8 << 20), "EX", 9000)
@@ -140,7 +140,7 @@ class RestoredCache(Case):
         restore(self, cache(self, "volatile-lru")[0]).require_end(1, "without a time to live", "Nothing was written")
 
     def test_a_sharded_cache_takes_its_own_backup_whole(self):
-        source = self.cluster(3, "--sharded", level=4)[0]
+        source = self.cluster(3, "--sharded", level=NEWEST_LEVEL)[0]
         fill(source, "page", 7100)  # That is 92 % of the limit. The file has one shard after the other.
         back_up(self, source)
         node = cache(self, "allkeys-lru", "--sharded", size=3)[0]
@@ -148,7 +148,7 @@ class RestoredCache(Case):
         self.assertEqual(node("DBSIZE"), 7100, output)
 
     def test_eviction_leaves_no_key_in_part(self):
-        [source], (node, _) = self.cluster(1, level=4), cache(self, "allkeys-random", size=2)
+        [source], (node, _) = self.cluster(1, level=NEWEST_LEVEL), cache(self, "allkeys-random", size=2)
         source.ask_all(0, [("RPUSH", "list", "e" * 10_000)] * 4000)
         back_up(self, source)
         node("CONFIG", "SET", "maxmemory", "1gb")  # The restore does not see the other node's limit.
@@ -159,7 +159,8 @@ class RestoredCache(Case):
 class RestoredSettings(Case):
     def test_a_running_cluster_keeps_its_own_and_differences_are_named(self):
         for size, flags in (1, []), (3, ["--sharded"]):
-            source, [node] = self.cluster(size, *flags, level=4)[0], self.cluster(1, level=4)
+            source = self.cluster(size, *flags, level=NEWEST_LEVEL)[0]
+            [node] = self.cluster(1, level=NEWEST_LEVEL)
             changed = list(SETTINGS.items())[:2]
             source.ask_all(0, [("CONFIG", "SET", *each) for each in changed])
             back_up(self, source)
@@ -171,7 +172,7 @@ class RestoredSettings(Case):
             self.assertNotIn("CONFIG SET", restore(self, source).require_end(0))
 
     def test_a_new_cluster_gets_them_at_the_lowest_level(self):
-        [node] = self.cluster(1, level=4)
+        [node] = self.cluster(1, level=NEWEST_LEVEL)
         for (name, value), level in zip(SETTINGS.items(), (3, 2, 2)):
             default = node("CONFIG", "GET", name)
             node("CONFIG", "SET", name, value)
@@ -192,7 +193,7 @@ class RestoredSettings(Case):
 
 class RestoredLevel(Case):
     def test_only_the_first_start_raises_it(self):
-        nodes = self.cluster(3, level=4)
+        nodes = self.cluster(3, level=NEWEST_LEVEL)
         back_up(self, nodes[0])
         self.assertIn("need feature level 1", found_anew(self, nodes))
         for each in nodes:  # A refused start is not the first.

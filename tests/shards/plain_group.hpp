@@ -63,7 +63,7 @@ struct group {
     return answers.bytes.substr(1);
   }
   /// Returns the shard's time; nothing if the group does not serve it.
-  std::string write(std::string_view content, feature_level level = 3) {
+  std::string write(std::string_view content, feature_level level = highest_feature_level) {
     return apply({operation_kind::client, 0, shard().served_epoch(), level}, content);
   }
   void step(operation_kind kind, const move_step& asked) {

@@ -127,7 +127,7 @@ TEST_CASE("repair: a shard goes on from the survivor's copy in a higher epoch, w
     all.salvage(requests);
     CHECK(all.served() == "a");
     CHECK(all.at(2).shard().served_epoch() > std::uint64_t{1} << 32);
-    CHECK(all.at(2).shard().level() == 3);
+    CHECK(all.at(2).shard().level() == highest_feature_level);
     CHECK(all.map().groups.at(group_id{1}).repair->emptied.empty());
     CHECK(!all.map().is_in_use(group_id{1}));
   }

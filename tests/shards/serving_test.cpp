@@ -13,7 +13,7 @@ namespace {
 constexpr std::int64_t right_time = 1'000'000'000;
 constexpr std::int64_t day = 86'400'000'000;
 
-plain::group a_day_ahead(feature_level level = 3) {
+plain::group a_day_ahead(feature_level level = highest_feature_level) {
   auto ahead = plain::first_owner();
   ahead.log_time = right_time + day;
   ahead.write("a", level);
@@ -32,7 +32,7 @@ int set_back(plain::group& ahead) {
 
 TEST_CASE("A group sets back the time of its shards from level 3 on, and its snapshot keeps that") {
   CHECK_FALSE(a_day_ahead(2).machine->time_offset().has_value());
-  auto ahead = a_day_ahead();
+  auto ahead = a_day_ahead(3);
   CHECK(set_back(ahead) == 2);
   auto other = ahead.replica();
   CHECK(other.machine->state_hash() == ahead.machine->state_hash());
@@ -64,7 +64,7 @@ TEST_CASE("A shard that has moved with a wrong time at level 2 gets the right on
   target.log_time = right_time;
   REQUIRE(plain::move_shard(source, target, 2));
   CHECK(target.write("b", 2) == std::to_string(right_time + day));
-  CHECK(target.write("c") == std::to_string(right_time));
+  CHECK(target.write("c", 3) == std::to_string(right_time));
 }
 
 TEST_CASE("A group that is ahead at level 2 sets its time back at level 3, before any client's command") {
@@ -99,7 +99,7 @@ TEST_CASE("A group that is ahead at level 2 sets its time back at level 3, befor
 }
 
 TEST_CASE("A shard that was frozen while the time was set back follows when its move is cancelled") {
-  auto ahead = a_day_ahead();
+  auto ahead = a_day_ahead(3);
   ahead.step(operation_kind::begin_export, {2, 2});
   ahead.step(operation_kind::freeze, {2});
   set_back(ahead);

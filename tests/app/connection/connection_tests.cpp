@@ -231,7 +231,7 @@ TEST_CASE("each reply is in the protocol that was spoken when its command came")
   node.tell(client, "SET k 1\r\nGET x\r\nHELLO 3\r\nGET x\r\nMGET k x k\r\nSET k 2 NX\r\nHELLO 2\r\nGET x\r\n");
   node.settle();
   const auto greeting = [](const std::string& opening, const std::string& proto) {
-    return opening + "\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$6\r\n7.0.15\r\n$5\r\nproto\r\n:" + proto
+    return opening + "\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.4\r\n$5\r\nproto\r\n:" + proto
         + "\r\n$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*"
           "0\r\n";
   };

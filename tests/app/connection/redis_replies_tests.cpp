@@ -22,6 +22,7 @@ constexpr exchange captured[] = {
 
 TEST_CASE("every reply is, byte for byte, what redis-server 7.0 says") {
   auto node = fake_node{};
+  node.known.level = 1;
   auto client = node.connect();
   for (const auto& [request, reply, ends] : captured) {
     CAPTURE(request);
@@ -44,6 +45,7 @@ TEST_CASE("the whole captured conversation as one pipeline, in pieces of any siz
       replies += reply;
     }
     auto node = fake_node{};
+    node.known.level = 1;
     const auto client = node.connect();
     for (std::size_t at = 0; at < requests.size(); at += piece)
       node.tell(client, std::string{requests.substr(at, piece)});

@@ -134,7 +134,7 @@ TEST_CASE("A client that is alone sends large pieces without a pause") {
   node.lets_pass(1s);
   CHECK_EQ(node.asks(node.writer, "GET k\r\n"), "$-1\r\n");
   CHECK_EQ(node.asks(node.writer, request({"SET", "k", value_of(400)})), "+OK\r\n");
-  CHECK(node.pieces() == sizes{160, 160, 80});
+  CHECK(node.pieces() == sizes{160, 160, 80, 0}); // The empty piece ends the upload.
 }
 
 TEST_CASE("Beside other clients pieces are small and keep to the rate, and grow where answers are slow") {
@@ -265,6 +265,7 @@ TEST_CASE("SET keeps the gathered bytes where they are") {
 
 TEST_CASE("A cluster that could go back to release 0.1 writes no piece") {
   uploading_node node;
+  node.core.node().level = 1;
   node.core.node().members.cluster_id = 0;
   CHECK_EQ(node.asks(node.writer, request({"SET", "k", value_of(200)})), "+OK\r\n");
   CHECK(testing::dump(node.store).starts_with("TKV2"));

@@ -180,7 +180,6 @@ TEST_CASE("A change of mode and RESET wait for the commands before them") {
 
 TEST_CASE("The stored reply of TROUPE.ONCE may be old, so all keys are invalidated behind it") {
   caching_house house;
-  house.core.node().level = 2;
   const auto once = "TROUPE.ONCE " + std::string(16, 'i') + " 60000 1 GET k\r\n";
   CHECK_EQ(house.does(house.reader, once), "_\r\n");
   CHECK_EQ(house.hears_of("SET k 1"), changed("k"));
@@ -189,15 +188,20 @@ TEST_CASE("The stored reply of TROUPE.ONCE may be old, so all keys are invalidat
 
 TEST_CASE("A published message does not overtake the invalidation of an earlier write") {
   caching_house house;
-  house.core.node().level = 2;
+  std::string before_reply;
+  std::string behind_reply = ">3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$1\r\nk\r\n";
+  SUBCASE("at the newest level") {}
+  SUBCASE("at level 2") {
+    house.core.node().level = 2;
+    before_reply.swap(behind_reply);
+  }
   house.does(house.reader, "GET k\r\nSUBSCRIBE news\r\n");
   house.says(house.reader, "INCR n\r\n");
   const auto answer = house.executes_next();
   house.step(submission_accepted{house.answered});
-  CHECK_EQ(house.hears_of("SET k 1\r\nPUBLISH news k"),
-           changed("k") + ">3\r\n$7\r\nmessage\r\n$4\r\nnews\r\n$1\r\nk\r\n");
+  CHECK_EQ(house.hears_of("SET k 1\r\nPUBLISH news k"), changed("k") + before_reply);
   house.step(answer);
-  CHECK_EQ(house.hears(house.reader), ":1\r\n" + changed("k"));
+  CHECK_EQ(house.hears(house.reader), ":1\r\n" + behind_reply + changed("k"));
 }
 
 TEST_CASE("A client that waits hears at once what changes meanwhile") {

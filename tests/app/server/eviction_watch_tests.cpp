@@ -542,7 +542,7 @@ TEST_CASE("A data group leaves a large write's overdraft to the next renewal, fo
 }
 
 TEST_CASE("Eviction is refused below feature level 3, with the remedy") {
-  fake_gateway old;
+  fake_gateway old{{}, 1};
   const auto client = old.client_comes();
   CHECK(old.asks(client, "CONFIG SET maxmemory-policy allkeys-lru\r\n").find("troupe upgrade finish")
         != std::string::npos);

@@ -8,14 +8,14 @@ using namespace troupe;
 using namespace troupe::resp;
 
 SCENARIO("a command that needs a higher feature level waits for it") {
-  auto house = fake_gateway{};
+  auto house = fake_gateway{{}, 1};
   const auto client = house.client_comes();
   CHECK(house.asks(client, "TROUPE FINISH-UPGRADE\r\nPING\r\n").empty());
   REQUIRE(house.wanted_levels == std::vector{highest_feature_level});
   WHEN("the level comes into force") {
     house.step(event::level_decided{client, {true}});
-    CHECK(house.hears(client) == ":4\r\n+PONG\r\n");
-    CHECK(house.asks(client, "TROUPE FINISH-UPGRADE\r\n") == ":4\r\n");
+    CHECK(house.hears(client) == ":5\r\n+PONG\r\n");
+    CHECK(house.asks(client, "TROUPE FINISH-UPGRADE\r\n") == ":5\r\n");
     CHECK(house.wanted_levels.size() == 1);
   }
   WHEN("a member prevents that") {
@@ -29,7 +29,7 @@ SCENARIO("a command that needs a higher feature level waits for it") {
 }
 
 TEST_CASE("a node that supports only level 2 finishes an upgrade there") {
-  auto house = fake_gateway{};
+  auto house = fake_gateway{{}, 1};
   house.core.node().supported = 2;
   const auto client = house.client_comes();
   CHECK(house.asks(client, "TROUPE FINISH-UPGRADE\r\n").empty());
@@ -62,7 +62,7 @@ TEST_CASE("a client's command never raises the level to 3, but waits for it behi
 
 TEST_CASE("commands that act by the level wait for the promised one, but run without it too") {
   for (const auto* line : {"ACL SETUSER ann on\r\n", "TROUPE BACKUP DONE\r\n"}) {
-    auto house = fake_gateway{};
+    auto house = fake_gateway{{}, 1};
     house.core.node().promised = 4;
     const auto client = house.client_comes();
     CHECK(house.asks(client, line).empty());
@@ -74,7 +74,7 @@ TEST_CASE("commands that act by the level wait for the promised one, but run wit
 }
 
 TEST_CASE("a command that is refused anyway raises no feature level") {
-  auto house = fake_gateway{};
+  auto house = fake_gateway{{}, 1};
   const auto client = house.client_comes();
   CHECK(house.asks(client, "TROUPE FINISH-UPGRADE now\r\n").starts_with("-ERR wrong number"));
   CHECK(house.asks(client, "MULTI\r\nTROUPE FINISH-UPGRADE\r\n").starts_with("+OK\r\n-ERR "));
@@ -82,7 +82,7 @@ TEST_CASE("a command that is refused anyway raises no feature level") {
 }
 
 TEST_CASE("an entry of level 1 in the node's replica proves that level, while a member is down") {
-  auto house = fake_gateway{};
+  auto house = fake_gateway{{}, 1};
   const auto client = house.client_comes();
   house.says(client, "RPUSH list a\r\n");
   house.turn_ends();

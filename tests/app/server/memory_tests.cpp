@@ -1,4 +1,4 @@
-// --max-memory: when the log hears that memory is full, and what clients see of it.
+// --max-memory below level 3: when the log hears that memory is full, and what clients see of it.
 #include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
@@ -13,7 +13,7 @@ const string out_of_memory = "-OOM command not allowed when used memory > 'maxme
 
 /// A node that knows whether it leads.
 struct bounded_node {
-  fake_gateway house;
+  fake_gateway house{{}, 1};
   std::uint64_t client = house.client_comes();
 
   explicit bounded_node(std::string_view role) {

@@ -13,8 +13,7 @@ std::string once(int number, const std::string& command) {
   return "TROUPE.ONCE 0123456789abcdef 600000 " + std::to_string(number) + ' ' + command;
 }
 
-struct node_at_level_2 : fake_gateway {
-  node_at_level_2() { core.node().level = 2; }
+struct once_node : fake_gateway {
   std::string ask(const std::string& lines) { return asks(client, lines + "\r\n"); }
   std::uint64_t client = client_comes();
 };
@@ -22,7 +21,7 @@ struct node_at_level_2 : fake_gateway {
 } // namespace
 
 TEST_CASE("ONCE: a command waits for feature level 2, and then runs") {
-  fake_gateway house;
+  fake_gateway house{{}, 1};
   const auto client = house.client_comes();
   CHECK(house.asks(client, once(1, "PING\r\n")).starts_with("-ERR"));
   CHECK(house.wanted_levels.empty());
@@ -36,7 +35,7 @@ TEST_CASE("ONCE: a command waits for feature level 2, and then runs") {
 }
 
 TEST_CASE("ONCE: a retry on another connection gets the same reply, and an id may be hexadecimal") {
-  node_at_level_2 node;
+  once_node node;
   CHECK(node.ask(once(1, "INCR n")) == ":1\r\n");
   node.client = node.client_comes();
   CHECK(node.ask("troupe.once 30313233343536373839616263646566 600000 1 INCR n") == ":1\r\n");
@@ -45,7 +44,7 @@ TEST_CASE("ONCE: a retry on another connection gets the same reply, and an id ma
 }
 
 TEST_CASE("ONCE: malformed arguments and commands that it cannot wrap are refused, and nothing is submitted") {
-  node_at_level_2 node;
+  once_node node;
   const std::pair<std::string, std::string> refused[] = {
       {"TROUPE.ONCE short 600000 1 INCR n", "id is 16 random bytes"},
       {"TROUPE.ONCE 3031323334353637383961626364656g 600000 1 INCR n", "id is 16 random bytes"},
@@ -78,14 +77,14 @@ TEST_CASE("ONCE: malformed arguments and commands that it cannot wrap are refuse
 }
 
 TEST_CASE("ONCE: a transaction runs once") {
-  node_at_level_2 node;
+  once_node node;
   for (int attempt = 0; attempt < 2; ++attempt)
     CHECK(node.ask("MULTI\r\nINCR n\r\nGET n\r\n" + once(1, "EXEC"))
           == "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:1\r\n$1\r\n1\r\n");
 }
 
 TEST_CASE("ONCE: a refused transaction ends, and runs nothing") {
-  node_at_level_2 node;
+  once_node node;
   const std::pair<std::string, std::string> refused[] = {
       {"WATCH n\r\nMULTI\r\nINCR n\r\n" + once(1, "EXEC"), "with WATCH"},
       {"MULTI\r\nINCR n\r\nCLIENT SETNAME x\r\n" + once(1, "EXEC"), "the node answers itself"},
@@ -102,7 +101,7 @@ TEST_CASE("ONCE: a refused transaction ends, and runs nothing") {
 }
 
 TEST_CASE("ONCE: permissions and keys are those of the wrapped command, and each user has its own sessions") {
-  node_at_level_2 node;
+  once_node node;
   CHECK(node.ask("COMMAND GETKEYS " + once(1, "MSET a 1 b 2")) == "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
   CHECK(node.ask("ACL SETUSER app on >pw ~n +incr") == "+OK\r\n");
   CHECK(node.ask(once(1, "INCR n")) == ":1\r\n");
@@ -118,7 +117,7 @@ TEST_CASE("ONCE: permissions and keys are those of the wrapped command, and each
 }
 
 TEST_CASE("ONCE: a user who may only read stores no session, and does not raise the feature level") {
-  fake_gateway house;
+  fake_gateway house{{}, 1};
   const auto client = house.client_comes();
   REQUIRE(house.asks(client, "ACL SETUSER reader on >pw ~* +@read +@transaction\r\n") == "+OK\r\n");
   REQUIRE(house.asks(client, "AUTH reader pw\r\n") == "+OK\r\n");
@@ -129,13 +128,13 @@ TEST_CASE("ONCE: a user who may only read stores no session, and does not raise 
 }
 
 TEST_CASE("ONCE: a write waits while writes are paused") {
-  node_at_level_2 node;
+  once_node node;
   CHECK(node.ask("CLIENT PAUSE 1000 WRITE\r\n" + once(1, "INCR n")) == "+OK\r\n");
   CHECK(node.batches.empty());
 }
 
 TEST_CASE("ONCE: a large value goes as one entry") {
-  node_at_level_2 node;
+  once_node node;
   node.ask("RPUSH l a"); // From now on, other large values go in pieces.
   const auto request = resp_text::request(
       {"TROUPE.ONCE", "0123456789abcdef", "600000", "1", "APPEND", "k", std::string(3'000'000, 'v')});
@@ -145,7 +144,7 @@ TEST_CASE("ONCE: a large value goes as one entry") {
 }
 
 TEST_CASE("ONCE: UNCERTAIN asks for an unchanged retry") {
-  node_at_level_2 node;
+  once_node node;
   node.says(node.client, once(1, "INCR n\r\nINCR n\r\n"));
   node.turn_ends();
   node.refuses(node.batches.rbegin()->first, refusal::uncertain);

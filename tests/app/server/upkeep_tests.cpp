@@ -143,9 +143,10 @@ TEST_IN_BOTH_MODES("The end of a blocked client is repeated until it is applied"
   CHECK_EQ(node.does(node.client_comes(), "RPUSH k e\r\nLLEN k\r\n"), ":1\r\n:1\r\n");
 }
 
-TEST_CASE("A shard is full while a member of its group is, and a refused mark is repeated") {
+TEST_CASE("Below level 3, a shard is full while a member of its group is, and a refused mark is repeated") {
   const sharded_mode mode;
   kept_node node;
+  node.core.node().level = 2;
   const auto client = node.client_comes();
   node.set_leader(1, true);
   node.refuses(node.answered = node.last_batch, refusal::busy);

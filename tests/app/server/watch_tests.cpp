@@ -1,4 +1,4 @@
-// WATCH at feature level 3, as clients see it.
+// Exact WATCH, as clients see it.
 #include "tests/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
@@ -23,7 +23,7 @@ std::string key_with_same_mark() {
 }
 
 struct watching_node : fake_gateway {
-  explicit watching_node(feature_level level = 3) { core.node().level = level; }
+  explicit watching_node(feature_level level = highest_feature_level) : fake_gateway{{}, level} {}
 
   void watch() { REQUIRE(asks(one, "WATCH {t}k\r\n") == "+OK\r\n"); }
   void write_beside() { REQUIRE(asks(other, "SET " + key_with_same_mark() + " v\r\n") == "+OK\r\n"); }
