@@ -159,8 +159,10 @@ if(TARGET troupe)
   target_compile_definitions(process_tests PRIVATE TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>"
                              TROUPE_RELEASED="${CMAKE_CURRENT_SOURCE_DIR}/released" TROUPE_DOCS="${PROJECT_SOURCE_DIR}/docs")
   add_dependencies(process_tests disk_shim)
+  set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_SOURCE_DIR}/process/fixed_ports.cmake)
   if(TARGET health_tests)
-    target_compile_definitions(health_tests PRIVATE TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>")
+    target_compile_definitions(health_tests PRIVATE TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>"
+                               TROUPE_DOCS="${PROJECT_SOURCE_DIR}/docs")
     add_dependencies(health_tests disk_shim)
   endif()
   # The tests of limits, ends and TLS once more, with the clients' sockets on threads of their own.
@@ -182,6 +184,7 @@ if(TARGET troupe)
   add_subdirectory(browser)
   add_subdirectory(migration)
   add_subdirectory(modes)
+  add_subdirectory(disks)
   add_subdirectory(manual)
 endif()
 

@@ -68,11 +68,10 @@ struct unpacked_cluster : real_cluster {
     const auto errors = scratch / "contents.err";
     std::string why;
     // Debian's interpreter has Debian's redis module.
-    auto script =
-        child_process::start("/usr/bin/python3",
-                             {"-u", released_file(stored.level >= 3 ? stored.commit : "c60195c", "contents.py"),
-                              std::to_string(cluster.at(id).client.port)},
-                             errors, {}, why);
+    auto script = child_process::start("/usr/bin/python3",
+                                       {"-u", released_file(stored.level >= 3 ? "95e6fb1e" : "c60195c", "contents.py"),
+                                        std::to_string(cluster.at(id).client.port)},
+                                       errors, {}, why);
     REQUIRE_MESSAGE(script, why);
     std::string listing; // It takes thousands of round trips, so the patience is for each line.
     while (const auto line = script->read_line(fault_patience))
@@ -126,7 +125,7 @@ void check_backup_in_new_directory(const stored_cluster& stored) {
   const peer_id id{1};
   unpacked_cluster one{stored, 1};
   CHECK(has(restore(one, "--data", one.cluster.at(id).data_directory),
-            "need feature level " + std::to_string(stored.level)));
+            "need feature level " + std::to_string(std::min(stored.level, 3U)))); // No data need a higher one.
   one.start_all();
   one.check_contents(id);
   CHECK(comes_true([&] { return one.await_status(id).promised_level == highest_feature_level; }));

@@ -125,6 +125,24 @@ public:
     }
   }
 
+  /// Runs a transaction whose read passes the limit of a reply. Returns whether its write has had an effect.
+  [[nodiscard]] bool splits_transaction(peer_id at) {
+    const auto round = std::to_string(rounds_);
+    std::vector<std::string> read(60, "{k}large");
+    read.front() = "MGET";
+    resp_reply reply;
+    const auto is_decided = [&] {
+      auto client = resp_client::connect(nodes.cluster.at(at).client, fault_patience);
+      const auto ask = [&](const std::vector<std::string>& command) { return client.call(command, fault_patience); };
+      if (!ask({"MULTI"}).is_ok() || ask(read).text != "QUEUED" || ask({"SADD", "{k}split", round}).text != "QUEUED")
+        return false;
+      reply = ask({"EXEC"});
+      return reply.is_error("EXECABORT") || !reply.elements.empty();
+    };
+    REQUIRE_MESSAGE(comes_true(is_decided), reply.text);
+    return reply_to(at, {"SISMEMBER", "{k}split", round}).number == 1;
+  }
+
   seeded_dice dice;
   real_cluster nodes;
   std::optional<token_load> load;
@@ -187,6 +205,8 @@ void upgrade_and_go_back(const old_cluster& old) {
       three.restart_with(each.id, program);
       CHECK((three.nodes.await_status(each.id).version == old.version) == (program == old_program));
       three.lead_and_write(each.id);
+      if (old.level == 4) // Both releases must give such an entry its old effect.
+        CHECK(three.splits_transaction(each.id));
       three.check_data();
     }
   };
@@ -210,6 +230,7 @@ void upgrade_and_go_back(const old_cluster& old) {
   REQUIRE(comes_true([&] { return finish().out == "done: the cluster is at " + newest + "\n"; }));
   CHECK(three.nodes.await_status(first).promised_level == highest_feature_level);
   three.lead_and_write(peer_id{2});
+  CHECK_FALSE(three.splits_transaction(first));
   three.check_data();
 
   const auto wrong = three.load->judge();
