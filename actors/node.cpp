@@ -106,6 +106,7 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
   made.levels = levels.options;
   made.promises = levels.promises;
   made.session = levels.session;
+  made.are_commands_resent = levels.are_commands_resent;
   made.others = std::move(parts.others);
   made.replicators = parts.where.replicator;
   made.on_fatal = parts.on_fatal;
@@ -114,6 +115,7 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
   made.snapshots_shorten_replay = !on_disk && (parts.disk || parts.store->keeps_snapshots());
   // Peers with the same seed, or none given, must not draw the same election timeouts for ever.
   made.options.seed ^= (parts.self.value() * 0x9e3779b97f4a7c15) ^ (std::uint64_t{parts.group.value()} << 32);
+  const bool checks_files = parts.disk || parts.store->checks_files();
   const auto tail_bytes = std::min(parts.options.limits.log_window_bytes, recovered_tail_bytes);
   if (parts.disk) {
     made.disk_worker = caf::actor_cast<disk_worker_actor>(parts.disk.archivist);
@@ -148,6 +150,8 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
   made.applier = spawn_applier(system, parts, made.persister, levels.options.own.supported, std::move(on_disk));
   peer_troupe result{{}, made.persister, made.disk_worker, made.applier};
   result.peer = spawn_peer(system, parts.where.peer, std::move(made));
+  if (checks_files)
+    caf::anon_send(result.persister, watch_files{result.peer, parts.group});
   return result;
 }
 

@@ -22,6 +22,7 @@ struct level_parts {
   level_options options = {};
   promise_keeper promises = {};
   session_id session = {}; ///< Numbers its clients' commands from level 2 on.
+  bool are_commands_resent = false; ///< See `peer_core_parts`.
 };
 
 /// `make`, for those who want to see all of the peer's actors. Throws as `make` does. With `known`, the newest

@@ -98,7 +98,7 @@ private:
         note(*unnoted_promise_);
       unnoted_promise_.reset();
     } catch (const io_error& failure) {
-      failure.is_lack_of_room() ? wait_for_room(failure) : fail(failure);
+      failure.can_wait() ? wait_for_room(failure) : fail(failure);
     } catch (const std::exception& failure) {
       fail(failure);
     }
@@ -340,7 +340,10 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   log.may_lose = directory_->can_be_repaired();
   if (options.may_defer_snapshots) // 2 GiB for each log. In a rebalance, a node has twice its usual data groups.
     log.ample_bytes = (std::uint64_t{2} << 30) * (options.shards ? 1 + 2 * options.shards->options.replicas : 1);
+  log.needed_files = {directory_->identity_path()};
   auto first_log = log;
+  if (options.shards)
+    first_log.needed_files.push_back(replica_list_path(directory_->path()));
   first_log.on_cached_writes = [] {
     logs().info("event=cached_writes why=\"the file system refuses O_DIRECT, or is btrfs; writes are as durable\"");
   };

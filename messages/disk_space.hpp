@@ -2,10 +2,14 @@
 /// A disk may have space for its log, but none for a snapshot or a new replica. It is reported as full then, too.
 #pragma once
 
+#include "troupe/disk_fault.hpp"
 #include "troupe/types.hpp"
 
 #include <algorithm>
 #include <chrono>
+#include <map>
+#include <string>
+#include <string_view>
 #include <vector>
 
 namespace troupe {
@@ -15,6 +19,15 @@ namespace troupe {
 [[nodiscard]] inline duration next_pause_for_space(duration last) {
   return std::clamp<duration>(2 * last, std::chrono::milliseconds{500}, std::chrono::seconds{8});
 }
+
+/// Returns the name of the enumerator, for log events and status fields.
+[[nodiscard]] std::string_view name_of(disk_fault fault);
+
+/// Returns what follows "the disk" in a sentence, such as "has no free inodes". An unknown fault gives "is full".
+[[nodiscard]] std::string_view in_words(disk_fault fault);
+
+/// Returns a clause such as "the disks of nodes 1 and 2 are full, and the disk of node 3 has no free inodes".
+[[nodiscard]] std::string disks_in_words(const std::map<peer_id, disk_fault>& faults);
 
 /// Adds a node to `peer_state::full_disks`.
 inline void add_full_disk(std::vector<peer_id>& full_disks, peer_id id) {

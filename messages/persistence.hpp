@@ -26,6 +26,10 @@ struct persisted {
 /// The disk has become so full that commands should not be appended any more, or is so no more.
 struct disk_room {
   bool is_full = false;
+  disk_fault cause = disk_fault::no_space; ///< With `is_full`.
+  std::string missing_file = {};           ///< With `disk_fault::missing_files`.
+
+  [[nodiscard]] disk_fault fault() const { return is_full ? cause : disk_fault::none; }
 };
 
 /// Reads entries back. Answered by `log_read` with the same ticket.

@@ -24,6 +24,8 @@ struct peer_news {
   level_state levels = {};
   bool lacks_room = false;           ///< See `peer_state::lacks_room`.
   evaluation_report evaluation = {}; ///< The newest that this peer has made or received.
+  /// Why this peer's log takes no commands.
+  disk_fault log_fault = disk_fault::none;
 
   /// Returns whether `leadership` differs from that of `before`.
   [[nodiscard]] bool changes_leadership(const peer_news& before) const {

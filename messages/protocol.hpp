@@ -83,6 +83,14 @@ struct idle_due {
   std::uint64_t epoch = 0;
 };
 
+/// The writer is to receive `disk_room` even before its first write. This starts the checks for deleted files.
+struct watch_files {
+  log_writer_actor writer;
+  group_id group;
+};
+/// The next of those checks is due.
+struct files_due {};
+
 /// Asks what the store holds of a group, of which a peer is about to be made. Refused while another peer has it;
 /// answered when what an earlier one wrote is durable.
 struct recover_log {
@@ -107,7 +115,8 @@ using persister_actor =
                      caf::reacts_to<persist_request>, caf::reacts_to<read_log_request>,
                      caf::reacts_to<group_durable>, caf::reacts_to<chore_finished>, caf::reacts_to<room_due>,
                      caf::reacts_to<idle_due>, caf::reacts_to<snapshot_job>, caf::reacts_to<build_job>,
-                     caf::reacts_to<let_go>, caf::reacts_to<chore_due>, caf::reacts_to<turn_wanted>>;
+                     caf::reacts_to<let_go>, caf::reacts_to<chore_due>, caf::reacts_to<turn_wanted>,
+                     caf::reacts_to<watch_files>, caf::reacts_to<files_due>>;
 
 /// A read with its plan, for the disk worker.
 struct carry_out_read {
@@ -138,6 +147,7 @@ struct carry_out_job {
 struct carry_out_build {
   build_job job;
   snapshot_read_plan read;
+  persister_actor planned_by = {};
 };
 
 /// A disk worker's own: goes on with long work, behind what has arrived meanwhile.
@@ -206,6 +216,8 @@ TROUPE_LOCAL_MESSAGE(state_built)
 TROUPE_LOCAL_MESSAGE(snapshot_job)
 TROUPE_LOCAL_MESSAGE(build_job)
 TROUPE_LOCAL_MESSAGE(room_due)
+TROUPE_LOCAL_MESSAGE(watch_files)
+TROUPE_LOCAL_MESSAGE(files_due)
 TROUPE_LOCAL_MESSAGE(let_go)
 TROUPE_LOCAL_MESSAGE(idle_due)
 TROUPE_LOCAL_MESSAGE(carry_out_quietly)

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <variant>
 
@@ -40,7 +41,7 @@ struct reception_failed {
   group_id group;
   snapshot_mark what;
   std::string why;
-  bool lacks_room = false;
+  disk_fault fault = disk_fault::none;
 };
 
 /// A replicator wants a piece of the peer's snapshot at `index`.
@@ -104,12 +105,18 @@ struct write_snapshot {
   std::shared_ptr<state_view> view;
 };
 
-/// What became of it: durable, with its size; or not written, for lack of room.
+/// A view throws it once it has been dropped for lack of memory. The peer tries again later.
+struct snapshot_abandoned : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+/// What became of it: durable, with its size; or not written.
 struct snapshot_written {
   group_id group;
   snapshot_mark what;
   std::string trouble; ///< Empty if it is durable.
-  bool lacks_room = true; ///< With `trouble`. Otherwise the store keeps no snapshots.
+  disk_fault fault = disk_fault::none; ///< Set if the trouble is a full disk.
+  bool lacks_memory = false;           ///< The view has thrown `snapshot_abandoned`.
 };
 
 /// Reads a snapshot back, to know whether what it stands for may be forgotten.

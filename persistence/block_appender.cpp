@@ -18,7 +18,7 @@ block_appender::block_appender(std::unique_ptr<file> target, std::uint64_t offse
   rewind();
 }
 
-void block_appender::append(std::span<const std::string_view> parts, bool sync_follows) {
+void block_appender::append(std::span<const std::string_view> parts) {
   auto wanted = used_;
   for (const auto part : parts)
     wanted += part.size();
@@ -26,29 +26,28 @@ void block_appender::append(std::span<const std::string_view> parts, bool sync_f
   for (auto part : parts)
     while (!part.empty()) {
       if (used_ == most_bytes)
-        write_buffer(false);
+        write_buffer();
       const auto copied = part.copy(buffer() + used_, most_bytes - used_);
       used_ += copied;
       part.remove_prefix(copied);
     }
-  write_buffer(sync_follows);
+  write_buffer();
 }
 
-void block_appender::write_buffer(bool is_last) {
+void block_appender::write_buffer() {
   const std::string_view padded{buffer(), whole_blocks(used_)};
   std::memset(buffer() + used_, 0, padded.size() - used_);
-  needs_sync_ = needs_sync_ || !is_last || TROUPE_MUTANT(log_not_synced);
-  needs_sync_ ? file_->write_at(buffer_at_, padded) : file_->write_durably(buffer_at_, padded);
+  file_->write_at(buffer_at_, padded);
   const auto finished = used_ - used_ % sizeof(block);
   used_ -= finished;
   buffer_at_ += finished;
   std::memmove(buffer(), buffer() + finished, used_);
 }
 
+// RWF_DSYNC would save this call. But some file systems, such as FUSE mounts, accept that flag and ignore it.
 void block_appender::sync() {
-  if (needs_sync_ && !TROUPE_MUTANT(log_not_synced))
+  if (!TROUPE_MUTANT(log_not_synced))
     file_->sync_data();
-  needs_sync_ = false;
   synced_at_ = buffer_at_;
   synced_bytes_.assign(buffer(), used_);
 }

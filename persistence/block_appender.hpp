@@ -25,8 +25,8 @@ public:
   /// Appends from `offset` on. All before that must be durable. The file's size is a multiple of the block size.
   block_appender(std::unique_ptr<file> target, std::uint64_t offset);
 
-  /// Writes `parts`. If `sync_follows`, a write that is the only one since the last sync does that sync's work.
-  void append(std::span<const std::string_view> parts, bool sync_follows);
+  /// Writes `parts`. They are not durable yet.
+  void append(std::span<const std::string_view> parts);
   /// Makes all appended bytes durable.
   void sync();
   /// Goes back to where the last successful `sync` ended.
@@ -39,7 +39,7 @@ private:
     std::array<char, file::direct_block_bytes> bytes;
   };
 
-  void write_buffer(bool is_last);
+  void write_buffer();
   [[nodiscard]] char* buffer() { return static_cast<char*>(static_cast<void*>(blocks_.data())); }
 
   std::unique_ptr<file> file_;
@@ -48,7 +48,6 @@ private:
   std::size_t used_ = 0;        ///< Between calls, the buffer holds only the used part of the last block.
   std::uint64_t synced_at_;     ///< `buffer_at_` at the last sync,
   std::string synced_bytes_;    ///< and what the buffer held then.
-  bool needs_sync_ = false;     ///< A write since then was not synchronous.
 };
 
 } // namespace troupe

@@ -137,6 +137,7 @@ public:
     return {uuid_of_name(content_.cluster), content_.disk, content_.node};
   }
   [[nodiscard]] std::string log_path() const { return path_ + "/log"; }
+  [[nodiscard]] std::string identity_path() const { return path_ + "/identity"; }
 
   /// What the file `identity` says.
   struct content {

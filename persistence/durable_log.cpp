@@ -77,6 +77,9 @@ public:
     };
   }
   [[nodiscard]] bool is_full() const override { return log_.is_full(); }
+  [[nodiscard]] disk_fault why_full() const override { return log_.why_full(); }
+  [[nodiscard]] bool checks_files() const override { return log_.checks_files(); }
+  std::optional<std::string> find_missing_file() override { return log_.find_missing_file(); }
   std::optional<chore> when_idle() override {
     auto next = log_.when_idle();
     if (!next)
@@ -90,6 +93,7 @@ private:
     options.segment_bytes = segment_bytes;
     options.identity = directory.identity();
     options.must_exist = directory.has_log();
+    options.needed_files = {directory.identity_path()};
     options.may_lose = false; // Nothing is known of who plays the peers, and whether they would repair it.
     return options;
   }

@@ -12,14 +12,32 @@ std::string advised(const std::string& reason, const std::string& remedy) {
   return remedy.empty() ? reason : reason + ". " + remedy;
 }
 
+disk_fault fault_of_number(int number) {
+  return number == ENOSPC ? disk_fault::no_space : number == EDQUOT ? disk_fault::quota : disk_fault::none;
+}
+
 } // namespace
 
 io_error::io_error(std::string operation, std::string path, int number)
-    : std::runtime_error{"cannot " + operation + " " + path + ": " + std::generic_category().message(number)},
-      operation_{std::move(operation)}, path_{std::move(path)}, number_{number} {}
+    : io_error{std::move(operation), std::move(path), number, fault_of_number(number)} {}
+
+io_error::io_error(std::string operation, std::string path, int number, disk_fault fault)
+    : std::runtime_error{"cannot " + operation + " " + path + ": "
+                         + (fault == disk_fault::no_inodes ? "No inodes left on device"
+                                                           : std::generic_category().message(number))},
+      operation_{std::move(operation)}, path_{std::move(path)}, number_{number}, fault_{fault} {}
 
 bool io_error::is_lack_of_room() const {
-  return number_ == ENOSPC || number_ == EDQUOT;
+  return fault_ != disk_fault::none;
+}
+
+bool io_error::can_wait() const {
+  return is_lack_of_room() || number_ == ENOENT;
+}
+
+disk_fault& last_disk_fault() {
+  thread_local disk_fault last = disk_fault::none;
+  return last;
 }
 
 bool io_error::is_unreadable() const {

@@ -2,6 +2,8 @@
 /// What goes wrong below the storage seam. Thrown inside persistence only; whoever catches one ends the node.
 #pragma once
 
+#include "troupe/disk_fault.hpp"
+
 #include <cstdint>
 #include <optional>
 #include <stdexcept>
@@ -20,12 +22,19 @@ class io_error : public std::runtime_error {
 public:
   /// `operation` is a verb with what belongs to it ("read", "write 512 bytes at 4096 of"); `number` is an errno value.
   io_error(std::string operation, std::string path, int number);
+  /// For a caller that knows more of the `fault` than `number` shows.
+  io_error(std::string operation, std::string path, int number, disk_fault fault);
 
   [[nodiscard]] const std::string& operation() const { return operation_; }
   [[nodiscard]] const std::string& path() const { return path_; }
   [[nodiscard]] int number() const { return number_; }
   /// Is the disk, or what the user may have of it, full?
   [[nodiscard]] bool is_lack_of_room() const;
+  /// Returns what the disk lacks; `none` unless it `is_lack_of_room`.
+  [[nodiscard]] disk_fault fault() const { return fault_; }
+  /// Returns whether a running node tries again later: its disk is full, or a file was deleted under it.
+  /// It must not end then, because its memory may hold the last copy.
+  [[nodiscard]] bool can_wait() const;
   /// Returns whether a read failed because the device or the file system has lost the data.
   [[nodiscard]] bool is_unreadable() const;
 
@@ -33,16 +42,21 @@ private:
   std::string operation_;
   std::string path_;
   int number_;
+  disk_fault fault_;
 };
 
-/// Does it. False if it failed for lack of room; other errors are thrown.
+/// Like `errno`: the fault for which `if_room` last returned false on this thread. Its reader resets it.
+[[nodiscard]] disk_fault& last_disk_fault();
+
+/// Does it. False if it failed with an error that `can_wait`; other errors are thrown.
 template <class Call>
 [[nodiscard]] bool if_room(Call call) {
   try {
     call();
   } catch (const io_error& failure) {
-    if (!failure.is_lack_of_room())
+    if (!failure.can_wait())
       throw;
+    last_disk_fault() = failure.fault();
     return false;
   }
   return true;
@@ -112,6 +126,12 @@ private:
   std::string why_;
   damage kind_;
   std::optional<lsn_range> records_;
+};
+
+/// Somebody else has deleted a snapshot that the log has not outgrown.
+class deleted_snapshot : public storage_error {
+public:
+  using storage_error::storage_error;
 };
 
 } // namespace troupe

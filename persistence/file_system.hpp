@@ -2,7 +2,7 @@
 /// What persistence asks of an operating system: the seam below Troupe's log. The real one is in
 /// real_file_system.cpp; the simulator has one in memory that loses power.
 ///
-/// What is durable when: bytes after `sync_data` of their file, or `write_durably`; names (created, renamed, removed)
+/// What is durable when: bytes after `sync_data` of their file; names (created, renamed, removed)
 /// after `sync_directory` of the directory they are in. Nothing else is, whatever a file system happens to do.
 ///
 /// Errors: every call throws `io_error`. Interrupted and short transfers are continued inside; any other failure of a
@@ -48,12 +48,6 @@ public:
 
   /// Writes one run of bytes.
   void write_at(std::uint64_t offset, std::string_view bytes) { write_at(offset, std::span{&bytes, 1}); }
-
-  /// Writes `bytes`, and makes them durable with the same call. Earlier writes may stay unsynced.
-  virtual void write_durably(std::uint64_t offset, std::string_view bytes) {
-    write_at(offset, bytes);
-    sync_data();
-  }
 
   /// Offset, length and address of a direct write are multiples of this.
   static constexpr std::size_t direct_block_bytes = 4096;

@@ -42,6 +42,12 @@ recovered_log read(file_system& files, const std::string& directory, const log_o
                           : read_whole_log(files, directory, options.identity);
 }
 
+/// Returns the error for an `operation` that has just found no room.
+io_error no_room_to(const char* operation, const std::string& directory) {
+  const auto fault = std::max(last_disk_fault(), disk_fault::no_space);
+  return {operation, directory, fault == disk_fault::quota ? EDQUOT : ENOSPC, fault};
+}
+
 } // namespace
 
 log_storage::log_storage(file_system& files, std::string directory, log_options options)
@@ -91,6 +97,7 @@ log_storage::log_storage(file_system& files, std::string directory, log_options 
     hint_->note_twice(hint());
     hint_->sync();
   });
+  take_fault(last_disk_fault());
 }
 
 /// Takes what was read, if it can be trusted; changes nothing on the disk.
@@ -158,7 +165,7 @@ void log_storage::create() {
   const auto first = next_header(1, options_.segment_bytes);
   auto segment = supply_.make_first(first);
   if (!segment)
-    throw io_error{"make the first segment of the log in", directory_, ENOSPC};
+    throw no_room_to("make the first segment of the log in", directory_);
   if (!TROUPE_MUTANT(P8))
     files_.sync_directory(directory_);
   enter(first, std::move(segment));
@@ -220,14 +227,14 @@ void log_storage::begin_anew() {
         beginnings_.try_emplace(group, log.start());
   for (const auto& [group, start] : std::exchange(beginnings_, {})) {
     if (!make_room(record_bytes(start_payload_bytes)))
-      throw io_error{"make a segment of the log in", directory_, ENOSPC};
+      throw no_room_to("make a segment of the log in", directory_);
     record_header header;
     header.group = group;
     header.voids = report_.begun_anew.contains(group);
     groups_[group].begin(start, header.voids, tail_.add(start, header).segment);
   }
   if (!flush() || !sync_segment())
-    throw io_error{"write where the log begins anew in", directory_, ENOSPC};
+    throw no_room_to("write where the log begins anew in", directory_);
 }
 
 /// A crash may have come between a start and the removal of what it had no use for. Unless they are all there is.

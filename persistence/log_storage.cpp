@@ -63,7 +63,7 @@ recovered_group log_storage::recover(group_id group, std::size_t tail_bytes) {
 }
 
 void log_storage::submit(std::vector<log_write> writes, std::function<void()> done) {
-  write(std::move(writes), true);
+  write(std::move(writes));
   sync();
   if (is_holding()) // The disk is full. `done` is called once there is room, and the writes are durable.
     done_ = std::move(done);
@@ -71,12 +71,12 @@ void log_storage::submit(std::vector<log_write> writes, std::function<void()> do
     done();
 }
 
-void log_storage::write(std::vector<log_write> writes, bool sync_follows) {
+void log_storage::write(std::vector<log_write> writes) {
   check_usable();
   TROUPE_ASSERT(!is_holding(), "nothing is written while writes are held");
   failed_ = true; // Until it turns out well.
   unwritten_ = std::move(writes);
-  write_records(sync_follows);
+  write_records();
   failed_ = false;
 }
 
@@ -89,7 +89,13 @@ void log_storage::sync() {
     for (const auto& [group, index] : std::exchange(outdated_, {}))
       removals_.push_back(snapshots_.removal_below(group, index));
   }
+  take_fault(last_disk_fault());
   failed_ = false;
+}
+
+void log_storage::take_fault(disk_fault& found) {
+  if (found != disk_fault::none)
+    fault_ = std::exchange(found, disk_fault::none);
 }
 
 /// Makes terms and votes durable. They take little room and come first: at the expense of the reserve. False if there
@@ -103,7 +109,7 @@ bool log_storage::save_votes() {
 }
 
 /// Puts the writes into the log, in order, up to the first record that there is no room for.
-void log_storage::write_records(bool sync_follows) {
+void log_storage::write_records() {
   for (auto& each : unwritten_)
     if (const auto vote = std::exchange(each.vote, std::nullopt))
       votes_.put(each.group, *vote);
@@ -115,7 +121,7 @@ void log_storage::write_records(bool sync_follows) {
     next_batch_ = 0;
   }
   repeat_starts();
-  if (!flush(sync_follows))
+  if (!flush())
     return;
   unsynced_.push_back(std::exchange(unwritten_, {})); // Until it is durable: the tail points into it.
   next_write_ = 0;
@@ -214,8 +220,8 @@ bool log_storage::make_room(std::uint64_t record_bytes) {
 }
 
 /// Hands the records to the file, behind the terms they rest on. False if there is no room.
-bool log_storage::flush(bool sync_follows) {
-  return !tail_.has_pending() || (save_votes() && tail_.flush(sync_follows));
+bool log_storage::flush() {
+  return !tail_.has_pending() || (save_votes() && tail_.flush());
 }
 
 /// False if there is no room.
@@ -299,7 +305,7 @@ snapshot_write_plan log_storage::plan_snapshot(group_id group, const snapshot_ma
 
 snapshot_read_plan log_storage::plan_snapshot_read(group_id group, log_index index) {
   check_usable();
-  return snapshots_.plan_read(group, index);
+  return snapshots_.plan_read(group, index, index >= start_of(group).before.index);
 }
 
 std::optional<chore> log_storage::next_chore() {
@@ -316,10 +322,12 @@ std::optional<chore> log_storage::next_chore() {
     next = [] {}; // There is room again for the usual, and what is held is larger: its end is the time to try.
   // Old snapshots go with any chore: under load there are always segments to retire.
   std::ranges::move(std::exchange(removals_, {}), std::back_inserter(*removals_under_way_));
-  if (next && !removals_under_way_->empty())
-    next = [removals = removals_under_way_, other = std::move(*next)] {
+  if (next)
+    next = [removals = removals_under_way_, other = std::move(*next), fault = fault_of_chore_] {
+      last_disk_fault() = disk_fault::none;
       std::erase_if(*removals, [](const chore& remove) { return if_room(remove); });
       other();
+      *fault = std::exchange(last_disk_fault(), disk_fault::none);
     };
   chore_running_ = next.has_value();
   return next;
@@ -328,13 +336,14 @@ std::optional<chore> log_storage::next_chore() {
 void log_storage::chore_done() {
   TROUPE_ASSERT(chore_running_, "a chore was given out");
   chore_running_ = false;
+  take_fault(*fault_of_chore_);
   supply_.chore_done();
   look_after_leaving();
   if (!is_holding())
     return;
   check_usable();
   failed_ = true;
-  write_records(true);
+  write_records();
   failed_ = false;
   sync();
   if (!is_holding() && done_)
@@ -345,6 +354,24 @@ bool log_storage::is_full() const {
   return is_holding()
       || (supply_.lacks_room()
           && (!supply_.has_reserve() || tail_.end().offset >= tail_.segment().size_bytes / full_after_part));
+}
+
+// Compaction raises no alarm: a chore removes only files that the log has outgrown before.
+std::optional<std::string> log_storage::find_missing_file() try {
+  auto paths = options_.needed_files;
+  paths.insert(paths.end(), {votes_.path(), hint_path(directory_)});
+  for (auto each = segments_.lower_bound(oldest_needed()); each != segments_.end(); ++each)
+    paths.push_back(directory_ + "/" + segment_name(each->first));
+  for (const auto& path : paths)
+    if (!files_.exists(path))
+      return path;
+  std::map<group_id, log_index> starts;
+  for (const auto& [group, log] : groups_)
+    if (log.start().before.index > log_index{})
+      starts[group] = log.start().before.index;
+  return snapshots_.find_missing(starts);
+} catch (const io_error&) {
+  return std::nullopt; // A failed look proves nothing. For example, the process may be out of descriptors.
 }
 
 std::optional<chore> log_storage::when_idle() {

@@ -52,6 +52,8 @@ struct log_options {
   std::uint64_t ample_bytes = 0;
   /// Called once if the file system refuses direct writes.
   std::function<void()> on_cached_writes = {};
+  /// The files outside the log's directory that a start needs. If there are any, the log `checks_files`.
+  std::vector<std::string> needed_files = {};
 };
 
 /// The log of all groups of a node.
@@ -88,8 +90,7 @@ public:
 
   /// Hands `writes` to the file system. What it wrote is durable after the next `sync`. Syncs by itself in two cases
   /// only: terms and votes before log records that follow them, and a segment that is left for the next.
-  /// With `sync_follows`, the write may be synchronous, and spare that `sync` its system call.
-  void write(std::vector<log_write> writes, bool sync_follows = false);
+  void write(std::vector<log_write> writes);
 
   /// Makes everything written durable.
   void sync();
@@ -106,6 +107,11 @@ public:
   /// No spare can be made for lack of room and the current segment is half full, or the reserve is not whole. Until
   /// both are there again.
   [[nodiscard]] bool is_full() const override;
+  [[nodiscard]] disk_fault why_full() const override { return fault_; }
+
+  [[nodiscard]] bool checks_files() const override { return !options_.needed_files.empty(); }
+  /// Looks for the segments, the votes, the hint, each group's snapshot, and `log_options::needed_files`.
+  [[nodiscard]] std::optional<std::string> find_missing_file() override;
 
   /// Measured whenever a segment is added.
   [[nodiscard]] bool has_ample_space() const override { return has_ample_space_; }
@@ -141,14 +147,14 @@ private:
   void sync_segments(const recovered_log& log);
   void adopt(recovered_log log);
   [[nodiscard]] bool save_votes();
-  void write_records(bool sync_follows);
+  void write_records();
   [[nodiscard]] bool write_parts(log_write& write);
   [[nodiscard]] bool begin(group_id group, const log_start& start);
   [[nodiscard]] bool truncate(group_id group, log_index from);
   [[nodiscard]] bool append(group_id group, const entry_batch& batch);
   void repeat_starts();
   [[nodiscard]] bool make_room(std::uint64_t record_bytes);
-  [[nodiscard]] bool flush(bool sync_follows = false);
+  [[nodiscard]] bool flush();
   [[nodiscard]] bool sync_segment();
   [[nodiscard]] bool note_segment();
   [[nodiscard]] bool roll(std::uint64_t record_bytes);
@@ -160,6 +166,7 @@ private:
   [[nodiscard]] log_hint hint() const;
   [[nodiscard]] resolved_read resolve(const log_range& range) const;
   void check_usable() const;
+  void take_fault(disk_fault& found);
 
   file_system& files_;
   std::string directory_;
@@ -203,6 +210,9 @@ private:
   std::deque<chore> removals_;
   /// The running chore owns these. It leaves those that found no room to the next chore.
   std::shared_ptr<std::vector<chore>> removals_under_way_ = std::make_shared<std::vector<chore>>();
+  /// What the disk lacked at the last failed call, and what the running chore has met.
+  disk_fault fault_ = disk_fault::no_space;
+  std::shared_ptr<disk_fault> fault_of_chore_ = std::make_shared<disk_fault>();
   bool chore_running_ = false;
   bool has_ample_space_ = false;
   bool failed_ = false;

@@ -46,10 +46,10 @@ record_place log_tail::add(const log_start& start, record_header header) {
   return add(header, {payload.data(), payload.size()});
 }
 
-bool log_tail::flush(bool sync_follows) {
+bool log_tail::flush() {
   if (!has_pending())
     return true;
-  if (!if_room([&] { segment_->append(std::span{parts_}.subspan(written_parts_), sync_follows); })) {
+  if (!if_room([&] { segment_->append(std::span{parts_}.subspan(written_parts_)); })) {
     rewind();
     return false;
   }

@@ -51,8 +51,8 @@ public:
 
   /// Are there records that the file does not have?
   [[nodiscard]] bool has_pending() const { return written_parts_ < parts_.size(); }
-  /// False if there was no room: then there are still. With `sync_follows`, one system call may do both.
-  [[nodiscard]] bool flush(bool sync_follows);
+  /// False if there was no room: then there are still.
+  [[nodiscard]] bool flush();
 
   /// Was the segment written since its last sync?
   [[nodiscard]] bool is_unsynced() const { return unsynced_; }

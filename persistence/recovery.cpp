@@ -33,8 +33,11 @@ void clear_behind(file_system& files, const std::string& path, const log_end& en
 
 void write_rebuilt_headers(file_system& files, const std::string& directory, const recovered_log& log) {
   for (const auto& each : log.rebuilt_headers)
-    if (const auto path = directory + "/" + segment_name(each.number); files.exists(path)) // A repair may have a draft.
-      files.open(path, open_mode::update)->write_durably(0, encode_segment_header(each));
+    if (const auto path = directory + "/" + segment_name(each.number); files.exists(path)) { // A repair may have a draft
+      const auto segment = files.open(path, open_mode::update);
+      segment->write_at(0, encode_segment_header(each));
+      segment->sync_data();
+    }
 }
 
 void undo_torn_write(file_system& files, const std::string& directory, const recovered_log& log, hint_file& hint) {

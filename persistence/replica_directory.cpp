@@ -13,10 +13,6 @@ namespace {
 constexpr std::uint64_t replica_list_format = 1;
 constexpr std::size_t list_reserve_bytes = 16384;
 
-std::string replica_list_path(const std::string& data_directory) {
-  return data_directory + "/groups/list";
-}
-
 std::string list_reserve_path(const std::string& data_directory) {
   return data_directory + "/groups.room";
 }
@@ -26,6 +22,10 @@ bool is_group_name(const std::string& name) {
 }
 
 } // namespace
+
+std::string replica_list_path(const std::string& data_directory) {
+  return data_directory + "/groups/list";
+}
 
 replica_directory::replica_directory(file_system& files, const std::string& data_directory, const log_options& log,
                                      storage_maker make)

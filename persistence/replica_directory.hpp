@@ -23,6 +23,9 @@ struct replica_list {
   friend bool operator==(const replica_list&, const replica_list&) = default;
 };
 
+/// Returns the path of the file `list`.
+[[nodiscard]] std::string replica_list_path(const std::string& data_directory);
+
 /// Every call may throw `io_error`, and `storage_error` for damage.
 class replica_directory {
 public:

@@ -108,8 +108,8 @@ private:
       work();
     } catch (const io_error& error) {
       discard();
-      if (error.is_lack_of_room())
-        throw out_of_space{error.what()};
+      if (error.can_wait())
+        throw out_of_space{error.what(), error.fault()};
       throw;
     } catch (...) {
       discard();

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <charconv>
+#include <exception>
 #include <set>
 #include <utility>
 
@@ -25,10 +26,21 @@ std::string hex(std::uint64_t value, std::size_t width) {
   return std::string(width - std::min(width, used), '0') + std::string(text, used);
 }
 
+/// A cleaning job may have removed the directory, if only because it was empty.
+std::vector<std::string> list_if_there(file_system& files, const std::string& directory) {
+  try {
+    return files.list(directory);
+  } catch (const io_error& failure) {
+    if (failure.number() != ENOENT)
+      throw;
+    return {};
+  }
+}
+
 /// Snapshots of one group in a directory, oldest first.
 std::vector<snapshot_name> names_of(file_system& files, const std::string& directory, group_id group) {
   std::vector<snapshot_name> found;
-  for (const auto& each : files.list(directory)) // Sorted, and so are the names: by index, then term.
+  for (const auto& each : list_if_there(files, directory)) // Sorted, and so are the names: by index, then term.
     if (const auto name = to_snapshot_name(each); name && name->group == group)
       found.push_back(*name);
   return found;
@@ -36,7 +48,7 @@ std::vector<snapshot_name> names_of(file_system& files, const std::string& direc
 
 /// Removes the drafts up to the last of `in_use`, but not those. A full disk may have refused that to their writers.
 void discard_abandoned_drafts(file_system& files, const std::string& directory, const std::set<std::uint64_t>& in_use) {
-  for (const auto& name : files.list(directory)) {
+  for (const auto& name : list_if_there(files, directory)) {
     const auto at = name.find(draft_infix);
     if (at == name.npos || !name.ends_with(draft_suffix))
       continue;
@@ -152,6 +164,19 @@ found_snapshots snapshot_store::read(group_id group) const {
   return found;
 }
 
+std::optional<std::string> snapshot_store::find_missing(const std::map<group_id, log_index>& starts) const {
+  auto uncovered = starts;
+  // A listing may skip a name while a rename replaces it. So a second one must confirm the first.
+  for (int listings = 0; listings < 2 && !uncovered.empty(); ++listings)
+    for (const auto& each : list_if_there(files_, directory_))
+      if (const auto name = to_snapshot_name(each);
+          name && starts.contains(name->group) && name->at.index >= starts.at(name->group))
+        uncovered.erase(name->group);
+  if (uncovered.empty())
+    return std::nullopt;
+  return directory_ + "/" + hex(uncovered.begin()->first.value(), group_digits) + "-*" + std::string{suffix};
+}
+
 chore snapshot_store::removal_below(group_id group, log_index index) const {
   return [&files = files_, directory = directory_, group, index] {
     std::vector<std::string> outdated;
@@ -176,22 +201,30 @@ snapshot_write_plan snapshot_store::plan_write(group_id group, const snapshot_ma
   for (const auto& each : drafts_in_use_)
     in_use.insert(each.first);
   return [&files = files_, path, number, in_use, header = snapshot_header{owner_, group, at.at, at.time}] {
-    discard_abandoned_drafts(files, directory_of(path), in_use);
+    const auto directory = directory_of(path);
+    if (!files.exists(directory) && files.exists(directory_of(directory)))
+      unless_full([&] { files.make_directories(directory); });
+    discard_abandoned_drafts(files, directory, in_use);
     const auto draft = path + "." + std::to_string(*number) + std::string{draft_suffix};
     return create_snapshot_file(files, path, draft, header, number);
   };
 }
 
-snapshot_read_plan snapshot_store::plan_read(group_id group, log_index index) const {
-  return [&files = files_, directory = directory_, owner = owner_, group, index]() -> std::unique_ptr<snapshot_reader> {
+snapshot_read_plan snapshot_store::plan_read(group_id group, log_index index, bool is_needed) const {
+  return [&files = files_, directory = directory_, owner = owner_, group, index,
+          is_needed]() -> std::unique_ptr<snapshot_reader> {
     std::optional<snapshot_name> wanted; // Of two terms, which no log agrees to, the later one.
     for (const auto& name : names_of(files, directory, group))
       if (name.at.index == index)
         wanted = name;
     const auto path = directory + "/" + to_file_name(wanted.value_or(snapshot_name{group, {{}, index}}));
-    const storage_error missing{path, "there is no such snapshot (any more)"};
+    const std::string why = "there is no such snapshot (any more)";
+    const auto missing = [&] {
+      return is_needed ? std::make_exception_ptr(deleted_snapshot{path, why})
+                       : std::make_exception_ptr(storage_error{path, why});
+    };
     if (!wanted)
-      throw missing;
+      std::rethrow_exception(missing());
     try {
       auto snapshot = std::make_unique<snapshot_file>(files, path, owner);
       if (snapshot->group() != group || snapshot->mark().at != wanted->at)
@@ -200,7 +233,7 @@ snapshot_read_plan snapshot_store::plan_read(group_id group, log_index index) co
     } catch (const io_error& error) {
       if (error.number() != ENOENT)
         throw;
-      throw missing; // Removed since the directory was read.
+      std::rethrow_exception(missing()); // Removed since the directory was read.
     }
   };
 }

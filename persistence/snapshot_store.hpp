@@ -81,7 +81,11 @@ public:
   [[nodiscard]] chore removal_below(group_id group, log_index index) const;
 
   [[nodiscard]] snapshot_write_plan plan_write(group_id group, const snapshot_mark& at);
-  [[nodiscard]] snapshot_read_plan plan_read(group_id group, log_index index) const;
+  /// If the snapshot `is_needed` and missing, the plan throws `deleted_snapshot`.
+  [[nodiscard]] snapshot_read_plan plan_read(group_id group, log_index index, bool is_needed = false) const;
+
+  /// Each group needs a snapshot that reaches its log's start. Returns a path pattern for one that has none.
+  [[nodiscard]] std::optional<std::string> find_missing(const std::map<group_id, log_index>& starts) const;
 
 private:
   [[nodiscard]] found_snapshots read(group_id group) const;

@@ -218,7 +218,7 @@ void vote_file::sync() {
   try {
     file_->sync_data();
   } catch (const io_error& failure) {
-    if (failure.is_lack_of_room())
+    if (failure.can_wait())
       for (std::uint32_t number = 0; number < slots_.size(); ++number)
         if (slots_[number].used && !std::exchange(slots_[number].changed, true))
           changed_.push_back(number);

@@ -94,6 +94,8 @@ public:
 
   [[nodiscard]] std::vector<group_id> groups() const;
 
+  [[nodiscard]] std::string path() const { return directory_ + "/votes"; }
+
 private:
   struct slot {
     group_id group;
@@ -111,7 +113,6 @@ private:
   [[nodiscard]] slot read_slot(std::string_view file_bytes, std::uint32_t number);
   /// `copy` is 0 or 1.
   [[nodiscard]] std::uint64_t offset_of(std::uint32_t number, std::size_t copy) const;
-  [[nodiscard]] std::string path() const { return directory_ + "/votes"; }
 
   file_system& files_;
   std::string directory_;

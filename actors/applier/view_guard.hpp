@@ -4,9 +4,9 @@
 
 #include "messages/allocation_meter.hpp"
 #include "messages/machine_visit.hpp"
+#include "messages/snapshots.hpp"
 #include "messages/view_holder.hpp"
 #include "troupe/state_machine.hpp"
-#include "troupe/storage.hpp"
 
 #include <algorithm>
 #include <cstdint>
@@ -30,7 +30,7 @@ public:
   [[nodiscard]] bool awaits_release() const { return awaits_release_; }
   void note_released() { awaits_release_ = false; }
 
-  /// Returns a snapshot's view. Once it is abandoned it throws `out_of_space`, and the peer tries again later.
+  /// Returns a snapshot's view. Once it is abandoned it throws `snapshot_abandoned`.
   [[nodiscard]] std::shared_ptr<state_view> guard_snapshot(std::unique_ptr<state_view> view) {
     auto guarded = std::make_shared<guarded_view>(std::move(view));
     snapshot_ = guarded;
@@ -54,7 +54,7 @@ private:
 
     std::string next_chunk() override {
       if (!view_)
-        throw out_of_space{"the process has no memory left for the values that change during the snapshot"};
+        throw snapshot_abandoned{"the process has no memory left for the values that change during the snapshot"};
       return view_->next_chunk();
     }
     void abandon() { view_.reset(); }

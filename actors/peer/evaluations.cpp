@@ -52,7 +52,7 @@ std::optional<raft_event::evaluated> evaluations::take_result(const leader_log& 
   const auto kind = first_entry(results_.front().block).kind;
   const auto open = state.log.last_index() - std::min(state.commit, state.disk.durable_last());
   if (!leading.has_room_for(results_.front().block)
-      || (kind == entry_kind::piece && (open >= most_open_pieces || state.is_disk_full)))
+      || (kind == entry_kind::piece && (open >= most_open_pieces || state.room.is_full)))
     return std::nullopt;
   if (kind == entry_kind::mark)
     intent_ = state.log.last_index().next();

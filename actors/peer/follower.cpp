@@ -38,7 +38,7 @@ void follower::append(const append_entries& request, append_reply reply) {
   }
   const auto plan = plan_append(peer_.log, request);
   if (!plan.consistent
-      || (peer_.is_disk_full && holds_commands(plan.fresh))) { // The entry that opens a term still fits.
+      || (peer_.room.is_full && holds_commands(plan.fresh))) { // The entry that opens a term still fits.
     reply.conflict = plan.conflict;
     return disk.send(reply);
   }
@@ -79,7 +79,7 @@ instant follower::deadline() const {
 next_role follower::tick() {
   if (peer_.now < deadline() || peer_.defer_election())
     return {};
-  if (peer_.can_run() && !peer_.is_disk_full)
+  if (peer_.can_run() && !peer_.room.is_full)
     return {next_role::pre_candidate, election_cause::death};
   peer_.watch.stand_aside();
   return {};

@@ -54,7 +54,7 @@ bool leader::has_disk_space_at_quorum() const {
     return id == peer_.self || (!followers_.at(id).is_disk_full && is_connected(followers_.at(id)));
   };
   const bool is_any_full = std::ranges::any_of(followers_, [](const auto& each) { return each.second.is_disk_full; });
-  return !peer_.is_disk_full && (!is_any_full || is_quorum(peer_.members(), has_room));
+  return !peer_.room.is_full && (!is_any_full || is_quorum(peer_.members(), has_room));
 }
 
 std::optional<refusal> leader::read(const raft_event::read& request) {
@@ -208,7 +208,7 @@ void leader::confirm_reads() {
 // the leader still answers reads, and transfers leadership as soon as a follower has disk space.
 instant leader::send_deadline() const {
   const auto usual = peer_.now + peer_.options.times.election_timeout_min;
-  return peer_.is_disk_full ? usual : std::min(usual, peer_.disk_stalls_at());
+  return peer_.room.is_full ? usual : std::min(usual, peer_.disk_stalls_at());
 }
 
 std::optional<instant> leader::up_to_date_at(instant now) const {

@@ -73,6 +73,8 @@ public:
   /// Returns when a quorum last confirmed it, once it has committed in its term.
   [[nodiscard]] std::optional<instant> confirmed_at(instant now) const;
   [[nodiscard]] instant deadline() const { return looks_at_; }
+  /// Returns false while full disks make the leader refuse commands.
+  [[nodiscard]] bool has_disk_space_at_quorum() const;
 
 private:
   struct transfer {
@@ -91,7 +93,6 @@ private:
   [[nodiscard]] bool may_lease() const;
   [[nodiscard]] bool is_connected(const follower_progress& one) const;
   [[nodiscard]] bool is_idle() const;
-  [[nodiscard]] bool has_disk_space_at_quorum() const;
   [[nodiscard]] std::optional<log_index> own_term_commit() const;
   [[nodiscard]] instant send_deadline() const;
 

@@ -13,7 +13,7 @@ bool leader::are_members_changing() const {
 /// Returns whether a member replies, has disk space and a sound log, and has stored `recent_commit_`.
 bool leader::is_caught_up(peer_id id) const {
   if (id == peer_.self)
-    return !peer_.is_disk_full;
+    return !peer_.room.is_full;
   const auto& one = followers_.at(id);
   return !one.has_hung_up && one.sent_at > peer_.now - peer_.options.times.election_timeout_min && !one.is_disk_full
       && one.can_vote && one.match >= recent_commit_;

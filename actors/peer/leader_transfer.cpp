@@ -3,6 +3,8 @@
 #include "actors/peer/leader.hpp"
 #include "messages/mutant_names.hpp"
 
+#include "messages/disk_space.hpp"
+
 namespace troupe::role {
 
 /// Returns the first follower with an id above `after` that could lead; `nobody` if there is none.
@@ -15,10 +17,10 @@ peer_id leader::successor(peer_id wanted, bool needs_all_entries, peer_id after)
 }
 
 next_role leader::yield_if_full() {
-  const auto next = peer_.is_disk_full ? successor(nobody) : nobody;
+  const auto next = peer_.room.is_full ? successor(nobody) : nobody;
   if (next == nobody)
     return {};
-  peer_.warn("event=step_down reason=disk_full heir=", next);
+  peer_.warn("event=step_down reason=disk_full heir=", next, " cause=", std::string{name_of(peer_.room.cause)});
   peer_.disk.send(timeout_now{peer_.to(next)});
   return {next_role::follower};
 }

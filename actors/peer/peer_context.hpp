@@ -70,6 +70,7 @@ struct peer_context {
   std::shared_ptr<const state_machine> machine = {}; ///< Only for `needs_evaluation`. May be null.
   bool has_too_many_effects = false;                 ///< See `peer_options::effect_bytes`.
   state_copies copies = {};
+  bool are_commands_resent = false; ///< See `peer_core_parts`.
 
   /// Returns the time that an entry would get now, as far as this peer knows.
   /// After a restart of all nodes, log time is not set at first. This peer's wall clock stands in for it then.

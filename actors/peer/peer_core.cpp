@@ -17,6 +17,7 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
   if (session_start_.present() == session_start::phase::unknown)
     requests_.delay_commands();
   peer_.machine = parts.machine;
+  peer_.are_commands_resent = parts.are_commands_resent;
   peer_.copies.is_state_on_disk = parts.is_state_on_disk;
   raft_.set_levels(levels_.state());
   if (has_feature(parts.levels.own.promised, feature::time_set_back))
@@ -434,17 +435,19 @@ std::string_view peer_core::role_name() const {
 
 peer_core::news_key peer_core::key_of_news(instant now) const {
   const auto term = state_.leader != nobody ? state_.term() : term_number{};
-  return {state_.leader, term, role_name(), members_reported_, levels(), lacks_room(now), evaluation_count_};
+  return {state_.leader,      term, role_name(), members_reported_, levels(), lacks_room(now), evaluation_count_,
+          state_.room.fault()};
 }
 
 peer_news peer_core::news(instant now) const {
-  const auto [leader, term, role, reported, own_levels, is_full, evaluations] = key_of_news(now);
+  const auto [leader, term, role, reported, own_levels, is_full, evaluations, fault] = key_of_news(now);
   const auto& members = state_.history.committed();
   return {{leader, term, std::string{role}, raft_.is_leader(), members.listed()},
           members,
           own_levels,
           is_full,
-          evaluation_};
+          evaluation_,
+          fault};
 }
 
 bool peer_core::lacks_room(instant now) const {
@@ -457,7 +460,7 @@ bool peer_core::lacks_room(instant now) const {
         || (!found->second.is_disk_full && now - found->second.sent_at < state_.options.times.election_timeout_max);
   };
   const bool is_any_full = std::ranges::any_of(followers, [](const auto& each) { return each.second.is_disk_full; });
-  return state_.is_disk_full || (is_any_full && !is_quorum(state_.members(), has_room));
+  return state_.room.is_full || (is_any_full && !is_quorum(state_.members(), has_room));
 }
 
 peer_state peer_core::describe(instant now) const {
@@ -480,7 +483,7 @@ peer_state peer_core::describe(instant now) const {
   told.log_start = state_.log.base().index;
   told.snapshot = snapshot.at.index;
   told.snapshot_bytes = snapshot.size_bytes;
-  told.is_disk_full = state_.is_disk_full;
+  told.is_disk_full = state_.room.is_full;
   told.has_say = state_.can_vote();
   told.waits_for = waits_for_;
   told.members = members.listed();
@@ -510,13 +513,18 @@ peer_state peer_core::describe(instant now) const {
   told.durable = state_.disk.durable_last();
   latencies_.describe(told, now);
   told.sync_pending_for = now - state_.disk.busy_since().value_or(now);
-  if (state_.is_disk_full || snapshots_.lacks_room() || raft_.receiver().lacks_room())
+  told.full_disk_cause =
+      state_.room.is_full ? state_.room.cause : std::max(snapshots_.fault(), raft_.receiver().fault());
+  told.missing_file = state_.room.missing_file;
+  told.snapshot_lacks_memory = snapshots_.lacks_memory();
+  if (told.full_disk_cause != disk_fault::none)
     told.full_disks.push_back(state_.self);
   if (told.is_leader)
     for (const auto& [id, one] : raft_.leadership()->followers())
       if (one.is_disk_full)
         told.full_disks.push_back(id);
   std::ranges::sort(told.full_disks);
+  told.has_too_many_effects = told.is_leader && peer_.has_too_many_effects;
   told.lacks_room = lacks_room(now);
   return told;
 }

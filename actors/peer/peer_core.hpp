@@ -27,6 +27,7 @@ struct peer_core_parts {
   std::shared_ptr<const state_machine> machine = {}; ///< Decides which commands need evaluation. Null: none does.
   bool is_state_on_disk = false;
   bool snapshots_shorten_replay = false; ///< Its store keeps snapshots, and a restart begins at the newest one.
+  bool are_commands_resent = false;      ///< All senders try again after `no_leader`, as the routers of shards do.
 };
 
 /// That member is reached at a new address. The peer ignores members that have none.
@@ -71,7 +72,8 @@ public:
   [[nodiscard]] bool is_stopped() const { return raft_.is_stopped(); }
 
   [[nodiscard]] peer_news news(instant now) const;
-  using news_key = std::tuple<peer_id, term_number, std::string_view, std::uint64_t, level_state, bool, std::uint64_t>;
+  using news_key =
+      std::tuple<peer_id, term_number, std::string_view, std::uint64_t, level_state, bool, std::uint64_t, disk_fault>;
   /// Returns a value that changes when `news` does, and is cheap enough for each step.
   [[nodiscard]] news_key key_of_news(instant now) const;
 

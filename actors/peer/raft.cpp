@@ -1,7 +1,9 @@
 #include "actors/peer/raft.hpp"
 
+#include "actors/log_quotes.hpp"
 #include "actors/peer/append.hpp"
 #include "actors/peer/vote.hpp"
+#include "messages/disk_space.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/phrases.hpp"
 #include "troupe/assert.hpp"
@@ -88,7 +90,7 @@ void raft::handle(raft_event::tick event) {
   if (peer_.defer_election())
     return;
   // A peer with a full disk skips two elections of three: as leader it could accept no commands.
-  if ((!peer_.is_disk_full || ++deferred_elections_ % 3 == 0) && peer_.can_run())
+  if ((!peer_.room.is_full || ++deferred_elections_ % 3 == 0) && peer_.can_run())
     return become({TROUPE_MUTANT(no_pre_vote) ? next_role::candidate : next_role::pre_candidate});
   peer_.timer.restart(peer_.now);
   peer_.set_leader(nobody); // Clients are refused until a leader makes contact.
@@ -207,7 +209,7 @@ void raft::handle(const append_entries& request) {
     return;
   auto reply = peer_.reply_to<append_reply>(request);
   reply.last = peer_.log.last_index();
-  reply.is_full = peer_.is_disk_full;
+  reply.is_full = peer_.room.is_full;
   reply.times = peer_.times();
   if (request.about.term < peer_.term())
     return peer_.disk.send(reply);
@@ -245,11 +247,19 @@ void raft::handle(const persisted& report) {
     become(leading()->advance());
 }
 
-void raft::handle(const disk_room& report) {
-  if (std::exchange(peer_.is_disk_full, report.is_full) == report.is_full)
+void raft::handle_always(const disk_room& report) {
+  if (report.fault() == peer_.room.fault() || peer_.room.fault() == disk_fault::missing_files)
     return;
+  peer_.room = report;
   deferred_elections_ = 0;
-  report.is_full ? peer_.warn("event=disk_full commands=refused") : peer_.info("event=disk_has_room");
+  if (!report.is_full)
+    peer_.info("event=disk_has_room");
+  else if (report.cause != disk_fault::missing_files)
+    peer_.warn("event=disk_full commands=refused cause=", std::string{name_of(report.cause)});
+  else if (!report.missing_file.empty()) // Otherwise another group of this node has found the file, and logged it.
+    peer_.out.facts.push_back(fact::of(fact::weight::error,
+                                       "event=files_missing file=", in_log_quotes(report.missing_file),
+                                       " remedy=\"back up now, and do not restart this node; see troupe status\""));
   if (is_leader())
     become(leading()->yield_if_full());
 }

@@ -88,7 +88,6 @@ private:
   void handle(const timeout_now& request);
   void handle(const follower_heard& report);
   void handle(const persisted& report);
-  void handle(const disk_room& report);
   void handle(const piece_stored& report) { receiver_.handle(report); }
   void handle(const reception_failed& report) { receiver_.handle(report); }
   void handle(raft_event::tick event);
@@ -103,6 +102,7 @@ private:
 
   // These also come before the peer begins, and after it has stopped.
   void handle_always(raft_event::begin);
+  void handle_always(const disk_room& report);
   void handle_always(raft_event::stop);
   void handle_always(const raft_event::propose& event);
   void handle_always(const raft_event::read& event);

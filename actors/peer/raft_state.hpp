@@ -99,7 +99,7 @@ struct raft_state {
   member_history history;
   std::optional<snapshot_mark> snapshot; ///< The newest durable one.
   durability disk;
-  bool is_disk_full = false;
+  disk_room room; ///< The persister's last report.
   election_timer timer;
   leader_watch watch;
   lease_promise promise;

@@ -46,9 +46,9 @@ void snapshot_receiver::handle(const reception_failed& report) {
   if (!transfer_ || transfer_->what != report.what)
     return;
   peer_.warn("event=snapshot_not_received index=", report.what.at.index, " why=\"", report.why, "\"");
-  if (report.lacks_room) {
+  if (report.fault != disk_fault::none) {
     const auto pause = next_pause_for_space(lacks_room() ? shortage_.pause : duration{});
-    shortage_ = {report.what.at.index, pause, peer_.now + pause};
+    shortage_ = {report.what.at.index, pause, peer_.now + pause, report.fault};
   }
   give_up();
 }

@@ -23,6 +23,8 @@ public:
               rests_on what = rests_on::term_and_vote());
   /// Returns whether the disk had no space for a snapshot that the peer still needs.
   [[nodiscard]] bool lacks_room() const { return peer_.commit < shortage_.index; }
+  /// Returns the cause of that.
+  [[nodiscard]] disk_fault fault() const { return lacks_room() ? shortage_.fault : disk_fault::none; }
 
 private:
   /// The last snapshot that found no disk space.
@@ -30,6 +32,7 @@ private:
     log_index index;
     duration pause{};
     instant retries_at{};
+    disk_fault fault = disk_fault::none;
   };
 
   struct transfer {

@@ -32,8 +32,10 @@ public:
   /// A leader's snapshot replaces all older ones.
   void note_installed(const snapshot_mark& what);
 
-  /// Returns whether the disk had no space for a snapshot that is still due.
-  [[nodiscard]] bool lacks_room() const { return disk_full_pause_ != duration{}; }
+  /// Returns what the disk lacked for a snapshot that is still due.
+  [[nodiscard]] disk_fault fault() const { return failure_.fault; }
+  /// Returns whether such a snapshot was abandoned for lack of memory.
+  [[nodiscard]] bool lacks_memory() const { return failure_.lacks_memory; }
 
   /// Returns when the next no-op is due; `instant::max()` if none is.
   [[nodiscard]] instant deadline() const { return no_op_due_; }
@@ -46,6 +48,13 @@ public:
   void handle(const snapshot_reply& reply);
 
 private:
+  /// Why the last snapshot was not written, and the pause after it.
+  struct failure {
+    disk_fault fault = disk_fault::none;
+    bool lacks_memory = false;
+    duration pause{};
+  };
+
   struct sending {
     log_index index;
     term_number term;
@@ -82,7 +91,7 @@ private:
   bool has_ample_space_ = false;
   instant is_recent_until_ = instant::min(); ///< Of the last snapshot that this peer wrote.
   instant retries_at_{};
-  duration disk_full_pause_{};
+  failure failure_;
   std::map<peer_id, sending> sending_;
 };
 

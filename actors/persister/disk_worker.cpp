@@ -53,7 +53,7 @@ struct finishing {
   std::unique_ptr<snapshot_sink> sink;
   std::optional<group_id> received_by; ///< Set if it came piece by piece.
   /// Gets the result: `trouble` is empty, or says that the disk is full.
-  std::function<void(const std::string& trouble)> tell;
+  std::function<void(const std::string& trouble, disk_fault)> tell;
 };
 
 class disk_worker_impl : public on_loop<disk_worker_actor::base> {
@@ -63,9 +63,9 @@ public:
 
   behavior_type make_behavior() override {
     return {
-        [this](const carry_out_read& m) { guarded([&] {
-                                            retry_if_full(m, [&] { send(m.to, log_read{m.group, m.ticket, m.plan()}); });
-                                          }); },
+        [this](const carry_out_read& m) {
+          guarded([&] { retry_if_full(m, [&] { send(m.to, log_read{m.group, m.ticket, m.plan()}); }); });
+        },
         [this](const carry_out_chore& m) {
           guarded([&] {
             const auto began = clock().now();
@@ -103,6 +103,7 @@ private:
       jobs_.push_back(writing{m.job.from, report, m.write(), snapshot_content{what.head, what.view}});
     } catch (const out_of_space& full) {
       report.trouble = full.what();
+      report.fault = full.cause;
       send(m.job.from, std::move(report));
     }
     pacer_ = m.paced_by;
@@ -166,11 +167,18 @@ private:
       }
     } catch (const out_of_space& full) {
       job.report.trouble = full.what();
+      job.report.fault = full.cause;
+    } catch (const snapshot_abandoned& abandoned) {
+      job.report.trouble = abandoned.what();
+      job.report.lacks_memory = true;
+    }
+    if (!job.report.trouble.empty() || job.report.fault != disk_fault::none) {
       send(job.to, std::move(job.report));
       return false;
     }
     finish({std::move(job.sink), std::nullopt,
-            [this, to = std::move(job.to), report = std::move(job.report)](const std::string& trouble) mutable {
+            [this, to = std::move(job.to), report = std::move(job.report)](const auto& trouble, auto fault) mutable {
+              report.fault = fault;
               report.trouble = trouble;
               send(to, std::move(report));
             }});
@@ -208,14 +216,13 @@ private:
     const auto ended = finishing_.extract(m.ticket);
     if (!ended)
       return; // Given up meanwhile.
-    std::string trouble;
     try {
       if (m.failure)
         std::rethrow_exception(m.failure);
     } catch (const out_of_space& full) {
-      trouble = full.what();
+      return ended.mapped().tell(full.what(), full.cause);
     }
-    ended.mapped().tell(trouble);
+    ended.mapped().tell({}, disk_fault::none);
   }
 
   // -- to and from other peers ----------------------------------------------------------------------------------------
@@ -234,9 +241,9 @@ private:
   }
 
   void begin(const carry_out_job& m, const snapshot_piece& piece) {
-    const auto fail = [&](const std::string& why, bool lacks_room = false) {
+    const auto fail = [&](const std::string& why, disk_fault fault = disk_fault::none) {
       receptions_.erase(piece.group);
-      send(m.job.from, reception_failed{piece.group, piece.what, why, lacks_room});
+      send(m.job.from, reception_failed{piece.group, piece.what, why, fault});
     };
     // A group writes one snapshot at a time.
     if (piece.is_given_up || m.write)
@@ -264,17 +271,17 @@ private:
       }
       send(m.job.from, piece_stored{piece.group, piece.what, piece.offset + piece.bytes.size(), false});
     } catch (const out_of_space& full) {
-      fail(full.what(), true);
+      fail(full.what(), full.cause);
     }
   }
 
   void finish_reception(std::unique_ptr<snapshot_sink> sink, const snapshot_listener& to, const snapshot_piece& piece) {
     const piece_stored whole{piece.group, piece.what, piece.offset, true};
-    finish({std::move(sink), piece.group, [this, to, whole](const std::string& trouble) {
+    finish({std::move(sink), piece.group, [this, to, whole](const std::string& trouble, disk_fault fault) {
               if (trouble.empty())
                 send(to, whole);
               else
-                send(to, reception_failed{whole.group, whole.what, trouble, true});
+                send(to, reception_failed{whole.group, whole.what, trouble, fault});
             }});
   }
 
@@ -294,13 +301,17 @@ private:
                                  + " on its own disk, and lacks that now. Put its files back, or replace this member"};
       require_layout(*m.job.what.machine, state.saved_version, state.head().layout);
       report.state = m.job.what.machine->build(state);
+    } catch (const deleted_snapshot&) { // The applier waits until the file is back, or a later snapshot replaces it.
+      delayed_send(m.planned_by, pause_without_space, m.job);
+      return;
     } catch (const std::exception& failure) {
       report.trouble = failure.what();
     }
     send(m.job.from, std::move(report));
   }
 
-  /// Some file systems need space even to open a file for reading. Returns whether `request` will come again.
+  /// Some file systems need space even to open a file for reading, and a deleted segment may be put back.
+  /// Returns whether `request` will come again.
   template <class Request, class F>
   bool retry_if_full(const Request& request, F&& work) {
     const bool is_full = !if_room(work);

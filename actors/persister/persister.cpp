@@ -58,6 +58,12 @@ public:
           guarded([&] { begin_chore(); });
         },
         [this](const turn_wanted& m) { give_turn(m); },
+        [this](const watch_files& m) {
+          note_writer(m.group, m.writer);
+          if (store_->checks_files() && !std::exchange(checks_files_, true))
+            delayed_send(this, between_file_checks, files_due{});
+        },
+        [this](const files_due&) { guarded([&] { check_files(); }); },
         [this](const room_due&) {
           is_room_due_ = false;
           is_starting_ = false;
@@ -131,11 +137,7 @@ private:
 
   // The turn ends behind all writes that are in the mailbox now, so they all join this group commit.
   void take_in(persist_request& m) {
-    if (auto& writer = writers_[m.what.what.group]; writer != m.from) {
-      writer = m.from;
-      if (is_full_)
-        send(writer, disk_room{true});
-    }
+    note_writer(m.what.what.group, m.from);
     waiting_.push_back({std::move(m.from), m.what.what.group, m.what.id});
     writes_.push_back(std::move(m.what.what));
     if (!is_busy_)
@@ -221,14 +223,42 @@ private:
 
   // -- a disk without room --------------------------------------------------------------------------------------------
 
+  void note_writer(group_id group, const log_writer_actor& from) {
+    if (auto& writer = writers_[group]; writer != from) {
+      writer = from;
+      if (reported_.is_full)
+        send(writer, reported_);
+    }
+  }
+
+  void report(disk_room room) {
+    if (room.fault() == reported_.fault() || reported_.fault() == disk_fault::missing_files)
+      return;
+    reported_ = std::move(room);
+    for (const auto& [group, writer] : writers_)
+      send(writer, reported_);
+  }
+
+  void report_missing_file() {
+    if (auto path = checks_files_ ? store_->find_missing_file() : std::nullopt)
+      report({true, disk_fault::missing_files, *std::move(path)});
+  }
+
+  void check_files() {
+    report_missing_file();
+    delayed_send(this, between_file_checks, files_due{});
+  }
+
   void notice_room() {
     // Writers must learn that their held writes are durable before they learn of free space. finish_group calls this
     // again.
     if (is_full_ && is_busy_ && !store_->is_full())
       return;
-    if (std::exchange(is_full_, store_->is_full()) != is_full_)
-      for (const auto& [group, writer] : writers_)
-        send(writer, disk_room{is_full_});
+    const bool was_full = std::exchange(is_full_, store_->is_full());
+    if (is_full_ && !was_full) // A deleted directory holds writes up, too.
+      report_missing_file();
+    if (is_full_ || was_full)
+      report({is_full_, store_->why_full()});
     if (is_full_ && !std::exchange(is_room_due_, true))
       delayed_send(this, look_again, room_due{});
   }
@@ -272,7 +302,7 @@ private:
 
   void find_way(build_job& m) {
     auto read = store_->plan_snapshot_read(m.what.group, m.what.what.at.index);
-    send(disk_worker_, carry_out_build{std::move(m), std::move(read)});
+    send(disk_worker_, carry_out_build{std::move(m), std::move(read), persister_actor{this}});
   }
 
   using way = std::pair<snapshot_write_plan, snapshot_read_plan>;
@@ -286,7 +316,7 @@ private:
 
   static constexpr const char* no_snapshots = "this node's store keeps no snapshots";
   void decline(const snapshot_listener& to, const write_snapshot& what) {
-    send(to, snapshot_written{what.group, what.what, no_snapshots, false});
+    send(to, snapshot_written{what.group, what.what, no_snapshots});
   }
   void decline(const snapshot_listener& to, const check_snapshot& what) {
     send(to, snapshot_checked{what.group, what.index, no_snapshots});
@@ -339,6 +369,9 @@ private:
   bool is_starting_; ///< False for a new log: its reserve must exist before the disk fills up.
   std::map<group_id, log_writer_actor> writers_; ///< Who is told when there is no room.
   bool is_full_ = false;
+  disk_room reported_;
+  static constexpr auto between_file_checks = std::chrono::seconds{1};
+  bool checks_files_ = false;
   bool is_room_due_ = false;
   std::uint64_t epoch_ = 0; ///< Counts submits. If it has not changed, the store was idle.
   bool is_pause_armed_ = false;

@@ -93,10 +93,24 @@ void client_requests::handle_forwarded(client_batch batch) {
 
 // -- as leader -------------------------------------------------------------------------------------------------------
 
+// A refusal carries no cause. The sender's node learns of full disks from reports, which a refusal may overtake.
+// So senders first try again for a moment. Meanwhile a leader whose own disk is full usually hands over, too.
+bool client_requests::has_just_met_full_disk() {
+  constexpr auto reports_take = std::chrono::milliseconds{250};
+  if (!peer_.core.is_leader() || peer_.core.leadership()->has_disk_space_at_quorum()) {
+    met_full_disk_at_.reset();
+    return false;
+  }
+  met_full_disk_at_ = met_full_disk_at_.value_or(peer_.now);
+  return peer_.now < *met_full_disk_at_ + reports_take;
+}
+
 // That this peer does not lead, or that the block never fits, is said rather than "busy".
 std::optional<refusal> client_requests::propose(const entry_block& block) {
   const auto& limits = options_.limits;
   const auto bytes = block.payload.size();
+  if (has_just_met_full_disk() && (peer_.are_commands_resent || has_header(block)))
+    return refusal::no_leader;
   if (peer_.core.is_leader() && proposed_bytes(block) <= limits.proposal_bytes
       && (peer_.has_too_many_effects
           || !unapplied_.has_room(bytes, limits.uncommitted_bytes + limits.apply_backlog_bytes)))

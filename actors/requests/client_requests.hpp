@@ -71,6 +71,7 @@ private:
   void refuse(const awaiting& who, refusal why) { peer_.emit(client_reply{who, why}); }
   void refuse(const std::vector<awaiting>& all, refusal why);
   [[nodiscard]] std::optional<refusal> take_as_leader(client_batch batch);
+  [[nodiscard]] bool has_just_met_full_disk();
   [[nodiscard]] client_batch take_read(std::uint64_t ticket);
   void offer(client_batch batch);
   void keep(client_batch batch);
@@ -98,6 +99,7 @@ private:
   waiting_line<awaiting> line_;
   unapplied unapplied_;
   log_index applied_;
+  std::optional<instant> met_full_disk_at_; ///< Since then, full disks have stopped every command.
 
   bool delays_commands_ = false;
   bool keeps_ = false;

@@ -465,6 +465,8 @@ void coordinator::handle(const event::replica_described& described) {
     return;
   auto& record = own->second;
   const auto before = std::pair{record.health, record.lagging};
+  const auto disks = [](const peer_state& of) { return std::tie(of.lacks_room, of.full_disks, of.full_disk_cause); };
+  is_report_due_ = is_report_due_ || disks(record.state) != disks(state);
   record.state = state;
   record.health = health_by(state);
   record.lagging = record.watch.step(state, now_);
@@ -497,7 +499,13 @@ void coordinator::handle(event::replica_ended end) {
 
 peer_state coordinator::node_state(peer_state root) const {
   for (const auto& [group, each] : replicas_) {
-    add_disk_state(root, each.state);
+    // A leader remembers the last reply of a disk that has been replaced. That says nothing of its node's new disk.
+    auto replica = each.state;
+    if (const auto listed = map_->groups.find(group); listed != map_->groups.end())
+      for (const auto& member : listed->second.members)
+        if (!is_in_roster(roster_, member))
+          std::erase(replica.full_disks, member.id);
+    add_disk_state(root, replica);
     root.lease_reads += each.state.lease_reads;
   }
   root.lease_reads += ended_lease_reads_;
@@ -514,6 +522,9 @@ void coordinator::report() {
   node_report own{budget_.is_full, false, was_behind_, {}, {}};
   for (const auto& [group, each] : replicas_) {
     own.is_disk_full = own.is_disk_full || lacks_disk_space(each.state);
+    own.full_disk_cause = std::max(own.full_disk_cause, each.state.full_disk_cause);
+    if (each.state.lacks_room)
+      own.refusing[group] = each.state.full_disks;
     own.replicas[group] = each.health;
     if (each.health != replica_health::not_open)
       own.log_ends[group] = {each.state.last_term, each.state.last};

@@ -57,7 +57,7 @@ replica_made make_replica(caf::actor_system& system, const keeper_parts& parts, 
   peer.on_fatal = [on_fatal = node.on_fatal, group](const std::string& why) {
     on_fatal("group " + std::to_string(group.value()) + ": " + why);
   };
-  const auto made = make_peer(system, std::move(peer), {}, {.options = {{2, 2}, 2, 2}});
+  const auto made = make_peer(system, std::move(peer), {}, {.options = {{2, 2}, 2, 2}, .are_commands_resent = true});
   return {group, members, made.peer, made.applier, borrowed};
 }
 
@@ -204,12 +204,12 @@ private:
     match_replicas();
   }
 
-  /// Runs `work`. A full disk only delays it. Any other failure ends the node.
+  /// Runs `work`. A full disk or a deleted file only delays it. Any other failure ends the node.
   void guarded(const auto& work) {
     try {
       work();
     } catch (const io_error& failure) {
-      failure.is_lack_of_room() ? wait_for_room(failure) : parts_.node.on_fatal(failure.what());
+      failure.can_wait() ? wait_for_room(failure) : parts_.node.on_fatal(failure.what());
     } catch (const std::exception& failure) {
       parts_.node.on_fatal(failure.what());
     }
@@ -218,8 +218,7 @@ private:
   void wait_for_room(const io_error& failure) {
     if (const auto times = logged_.times("full", clock().now()); times > 0)
       logs().warn("event=replica_not_created times={} why={}", times, in_log_quotes(failure.what()));
-    if (pause_ == duration{})
-      send(parts_.shard_actor, disk_room{true});
+    send(parts_.shard_actor, disk_room{failure.is_lack_of_room(), failure.fault()});
     pause_ = next_pause_for_space(pause_);
     waits_for_disk_space_ = true;
     delayed_send(this, pause_, room_due{});

@@ -83,7 +83,7 @@ public:
         [this](const level_report& m) { send(root_, m); },
         [this](const ticket_shown& m) { send(root_, m); },
         [this](const replica_made& m) { add_replica(m); },
-        [this](const disk_room& m) { keeper_lacks_disk_space_ = m.is_full; },
+        [this](const disk_room& m) { keeper_fault_ = m.fault(); },
         [this](const root_attached& m) {
           keeper_ = m.keeper;
           root_ = m.root;
@@ -264,7 +264,8 @@ private:
         .then(
             [this, asker](peer_state& root) {
               root.events.insert(root.events.end(), events_.all().begin(), events_.all().end());
-              if (keeper_lacks_disk_space_)
+              root.full_disk_cause = std::max(root.full_disk_cause, keeper_fault_);
+              if (keeper_fault_ != disk_fault::none)
                 add_full_disk(root.full_disks, root.id);
               add_progress(no_group, std::make_shared<peer_state>(core_.node_state(std::move(root))), asker);
             },
@@ -331,6 +332,8 @@ private:
     replicas_[made.group] = made;
     monitor(made.peer);
     send(made.peer, watch_peer{peer_subscriber{this}});
+    if (has_missing_files_)
+      send(made.peer, disk_room{true, disk_fault::missing_files});
     if (is_linked_)
       send(made.peer, begin{links_});
   }
@@ -350,13 +353,28 @@ private:
     } else if (group && news.evaluation.number != 0) {
       step(news.evaluation);
     }
-    if (group)
-      step(event::role_changed{*group, news.leadership.is_leader ? news.leadership.term : term_number{}});
+    if (!group)
+      return;
+    step(event::role_changed{*group, news.leadership.is_leader ? news.leadership.term : term_number{}});
+    if (const std::pair disk{news.lacks_room, news.log_fault}; std::exchange(disk_news_[*group], disk) != disk)
+      note_disk_change(news.log_fault);
+  }
+
+  /// Reports at once, since refusals must name the disk. A start needs the files of all groups, so one loss stops all.
+  void note_disk_change(disk_fault fault) {
+    if (fault == disk_fault::missing_files && !std::exchange(has_missing_files_, true)) {
+      send(root_, disk_room{true, fault});
+      for (const auto& [group, replica] : replicas_)
+        send(replica.peer, disk_room{true, fault});
+    }
+    describe_replicas();
   }
 
   void note_end(const caf::down_msg& m) {
-    if (const auto group = group_of(m.source); group && replicas_.erase(*group) > 0)
+    if (const auto group = group_of(m.source); group && replicas_.erase(*group) > 0) {
+      disk_news_.erase(*group);
       step(event::replica_ended{*group});
+    }
   }
 
   void take_call(shard_call one) {
@@ -545,7 +563,9 @@ private:
   shard_client client_;
   std::shared_ptr<const shard_view> view_;
   std::map<group_id, replica_made> replicas_;
-  bool keeper_lacks_disk_space_ = false;
+  disk_fault keeper_fault_ = disk_fault::none;
+  std::map<group_id, std::pair<bool, disk_fault>> disk_news_; ///< The last `lacks_room` and `log_fault` of each peer.
+  bool has_missing_files_ = false;
   std::set<group_id> measuring_; ///< The replicas that a `host_meter` is visiting.
   std::map<peer_id, raft_actor> links_;
   std::unordered_map<std::uint64_t, std::shared_ptr<awaited_outcome>> calls_;

@@ -3,6 +3,7 @@
 #include "app/health/group_health.hpp"
 #include "app/node/node_state.hpp"
 #include "app/protocol/reply.hpp"
+#include "messages/disk_space.hpp"
 
 #include <algorithm>
 
@@ -14,9 +15,24 @@ const sharding::shard_view* shard_view_of(const node_state& node) {
   return node.shards ? node.shards->view.get() : nullptr;
 }
 
+/// Names the disks that stop the writes of a shard. Empty if none does.
+std::string full_disks_of(const node_state& node, store_id store) {
+  const auto* view = shard_view_of(node);
+  if (view == nullptr || store == root_store)
+    return {};
+  const auto found = view->full_disks.find(awaited_group(*view, store));
+  return found != view->full_disks.end() ? disks_in_words(found->second) : "";
+}
+
+std::string busy_because(const std::string& cause) {
+  return "BUSY " + cause + "; nothing was done, try again later";
+}
+
 } // namespace
 
 std::string gateway_busy_error(const node_state& node, store_id store) {
+  if (const auto disks = full_disks_of(node, store); !disks.empty())
+    return busy_because(disks);
   const auto obstacle = store != root_store ? obstacle_of_shard(shard_view_of(node), store) : "";
   return std::string{gateway_busy_text} + (obstacle.empty() ? "" : "; " + obstacle);
 }
@@ -51,14 +67,17 @@ std::string error_reply(std::string_view text) {
 
 std::string refusal_text(refusal why, bool is_write, const node_state& node, store_id store) {
   if (store != root_store && node.waits_for.empty()) {
+    const auto disks = full_disks_of(node, store);
     if (why == refusal::busy)
-      return "BUSY " + why_shard_is_busy(shard_view_of(node), store, is_write) + "; nothing was done, try again later";
+      return busy_because(!disks.empty() ? disks + (is_write ? "" : reads_need_the_log)
+                                         : why_shard_is_busy(shard_view_of(node), store, is_write));
     if (why != refusal::stopped && refusal_text(why, is_write).starts_with("CLUSTERDOWN"))
-      return "CLUSTERDOWN " + why_shard_is_silent(shard_view_of(node), store) + "; nothing was done, see troupe status";
+      return "CLUSTERDOWN " + why_shard_is_silent(shard_view_of(node), store) + (disks.empty() ? "" : ", and " + disks)
+          + "; nothing was done, see troupe status";
   }
   const auto& why_busy = is_write ? node.why_writes_are_busy : node.why_reads_are_busy;
   if (why == refusal::busy && !why_busy.empty())
-    return "BUSY " + why_busy + "; nothing was done, try again later";
+    return busy_because(why_busy);
   if (why == refusal::no_leader && !node.waits_for.empty())
     return "CLUSTERDOWN the cluster is not founded yet: " + node.waits_for + "; nothing was done";
   return std::string{refusal_text(why, is_write)};

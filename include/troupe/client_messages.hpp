@@ -2,6 +2,7 @@
 /// Messages between a peer and its clients, owner and service. Plain structs; the handles are in actors.hpp.
 #pragma once
 
+#include "troupe/disk_fault.hpp"
 #include "troupe/members.hpp"
 #include "troupe/raft_messages.hpp"
 #include "troupe/released_fields.hpp"
@@ -208,6 +209,14 @@ struct peer_state {
   std::vector<std::pair<log_index, term_number>> terms = {};
   /// Its recent log lines about timeouts, votes, leaders, members, snapshots and moves, with their times.
   std::vector<std::pair<instant, shared_bytes>> events = {};
+  /// Why its own disk is among `full_disks`; `none` if it is not.
+  disk_fault full_disk_cause = disk_fault::none;
+  /// With `disk_fault::missing_files`: the path of one such file.
+  std::string missing_file = {};
+  /// Its last snapshot was abandoned for lack of memory, and one is still due. Meanwhile its log grows.
+  bool snapshot_lacks_memory = false;
+  /// It leads, and refuses commands until effects are acknowledged (`peer_options::effect_bytes`).
+  bool has_too_many_effects = false;
 
   TROUPE_RELEASED_FIELDS(id, role, term, is_leader, leader, commit, applied, last, log_start, snapshot, snapshot_bytes,
                          is_disk_full, has_say, followers, stale_replies_dropped, elections_started, leader_changes,

@@ -2,6 +2,7 @@
 /// The storage interface of a peer. Implement it to replace Troupe's own log.
 #pragma once
 
+#include "troupe/disk_fault.hpp"
 #include "troupe/entry.hpp"
 #include "troupe/types.hpp"
 
@@ -136,6 +137,9 @@ using snapshot_read_plan = std::function<std::unique_ptr<snapshot_reader>()>;
 class out_of_space : public std::runtime_error {
 public:
   using std::runtime_error::runtime_error;
+  out_of_space(const std::string& what, disk_fault why) : std::runtime_error{what}, cause{why} {}
+
+  disk_fault cause = disk_fault::no_space;
 };
 
 /// A durable store for the logs of one or more groups. Every call comes from one thread (the persister's).
@@ -184,6 +188,15 @@ public:
   /// Whether a log of four times the usual length would easily fit. If so, peers take snapshots more rarely under heavy
   /// load. The persister asks after each completion, so it must not block.
   [[nodiscard]] virtual bool has_ample_space() const { return false; }
+
+  /// The cause, while the store `is_full`.
+  [[nodiscard]] virtual disk_fault why_full() const { return disk_fault::no_space; }
+
+  /// Whether the persister is to call `find_missing_file` each second.
+  [[nodiscard]] virtual bool checks_files() const { return false; }
+
+  /// Returns the path of a deleted file that the next start needs. The disk then counts as full until the node ends.
+  [[nodiscard]] virtual std::optional<std::string> find_missing_file() { return std::nullopt; }
 };
 
 } // namespace troupe

@@ -73,7 +73,8 @@ struct simulated_disk::inode {
       const auto within = static_cast<std::size_t>(offset % sector_bytes);
       const auto part = bytes.substr(0, sector_bytes - within);
       const auto before = at(number);
-      const bool differs = before ? std::memcmp(before->data() + within, part.data(), part.size()) != 0 : !is_zero(part);
+      const bool differs =
+          before ? std::memcmp(before->data() + within, part.data(), part.size()) != 0 : !is_zero(part);
       if (differs || unsaved.contains(number)) {
         auto content = before ? *before : block{};
         std::copy(part.begin(), part.end(), content.begin() + static_cast<std::ptrdiff_t>(within));
@@ -99,9 +100,9 @@ struct simulated_disk::inode {
     return static_cast<std::size_t>(count);
   }
 
-  void sync(std::uint64_t first = 0, std::uint64_t end = ~std::uint64_t{0}) {
-    for (auto each = unsynced.lower_bound(first); each != unsynced.end() && each->first < end; each = unsynced.erase(each))
-      synced[each->first] = std::move(each->second.back());
+  void sync() {
+    for (auto& [number, versions] : std::exchange(unsynced, {}))
+      synced[number] = std::move(versions.back());
     synced_size = size;
   }
 
@@ -155,8 +156,9 @@ public:
     for (const auto edge : {offset, offset + bytes_of_all})
       if (edge % block_bytes != 0 && content_->unreadable_blocks.contains(edge / block_bytes))
         throw io_error{"write a part of an unreadable block of", path_, EIO};
-    std::erase_if(content_->unreadable_blocks,
-                  [&](std::uint64_t bad) { return bad * block_bytes >= offset && bad * block_bytes < offset + bytes_of_all; });
+    std::erase_if(content_->unreadable_blocks, [&](std::uint64_t bad) {
+      return bad * block_bytes >= offset && bad * block_bytes < offset + bytes_of_all;
+    });
     content_->unshared.insert(others.begin(), others.end());
     ++disk_.counters_.writes;
     while (!parts.empty()) {
@@ -171,12 +173,6 @@ public:
     }
   }
 
-  /// Syncs only the sectors that it writes.
-  void write_durably(std::uint64_t offset, std::string_view bytes) override {
-    file::write_at(offset, bytes);
-    sync_sectors(offset / sector_bytes, (offset + bytes.size() + sector_bytes - 1) / sector_bytes);
-  }
-
   void use_direct_writes() override { is_direct_ = true; }
   bool has_direct_writes() const override { return is_direct_; }
 
@@ -188,9 +184,7 @@ public:
 
   bool is_overwritten_in_place() override { return content_->unshared.size() == content_->shared_blocks; }
 
-  void sync_data() override { sync_sectors(0, ~std::uint64_t{0}); }
-
-  void sync_sectors(std::uint64_t first, std::uint64_t end) {
+  void sync_data() override {
     require_alive("sync");
     try {
       disk_.about_to(operation::sync, path_);
@@ -200,7 +194,7 @@ public:
     }
     ++disk_.counters_.syncs;
     if (!disk_.lies_)
-      content_->sync(first, end);
+      content_->sync();
   }
 
   std::uint64_t size() const override {

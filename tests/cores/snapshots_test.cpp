@@ -237,7 +237,7 @@ TEST_CASE("A snapshot that finds no room is tried ever more rarely (Z1)") {
     peer.hears(sends_piece(at(4, 50), static_cast<std::uint64_t>(ms) + 1, 0, 6));
     if (!std::exchange(peer.pieces, {}).empty()) {
       tried_at_ms.push_back(ms);
-      peer.hears(reception_failed{{}, {at(4, 50), 7, 10}, "no room", true});
+      peer.hears(reception_failed{{}, {at(4, 50), 7, 10}, "no room", disk_fault::no_space});
     }
     peer.wait(std::chrono::milliseconds{50});
   }
@@ -379,8 +379,7 @@ TEST_CASE("Z3 a leader whose full disk holds a write goes on for as long as nobo
   peer.becomes_leader();
   peer.disk_catches_up();
   const auto hears_of = [&](std::uint64_t follower, std::uint64_t match, bool is_full) {
-    peer.hears(
-        follower_heard{peer_id{follower}, peer.state().term(), 1, log_index{match}, 0, peer.now(), is_full});
+    peer.hears(follower_heard{peer_id{follower}, peer.state().term(), 1, log_index{match}, 0, peer.now(), is_full});
   };
   REQUIRE(peer.proposes("held").first);
   peer.hears(disk_room{true});

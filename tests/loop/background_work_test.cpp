@@ -45,7 +45,9 @@ public:
   snapshot_write_plan plan_snapshot(group_id, const snapshot_mark&) override {
     return [this] { return std::make_unique<sink>(*this); };
   }
+  snapshot_read_plan plan_snapshot_read(group_id, log_index) override { return open_snapshot; }
 
+  snapshot_read_plan open_snapshot;
   duration step_takes = 1ms;
   int chores_left = 0;
   bool has_chore_out = false;
@@ -225,12 +227,13 @@ TEST_CASE("A snapshot pauses only while the log is in use, and is whole either w
   }
 }
 
-TEST_CASE("The disk worker opens a file again after a pause, while even that needs space") {
+TEST_CASE("The disk worker opens a file again after a pause, while it is deleted or that needs space") {
   slow_disk disk;
   int tries = 0;
+  int error = ENOSPC;
   const auto open = [&] {
     if (++tries < 3)
-      throw io_error{"open", "a file", ENOSPC};
+      throw io_error{"open", "a file", error};
   };
   const snapshot_read_plan open_snapshot = [&]() -> std::unique_ptr<snapshot_reader> {
     open();
@@ -241,7 +244,19 @@ TEST_CASE("The disk worker opens a file again after a pause, while even that nee
     return {[&](const log_read&) { ++replies; }, [&](const snapshot_checked&) { ++replies; },
             [&](const state_built&) { ++replies; }, [&](const piece_read&) { ++replies; }};
   });
+  SUBCASE("a deleted snapshot to load") {
+    disk.store->open_snapshot = [&]() -> std::unique_ptr<snapshot_reader> {
+      if (++tries < 3)
+        throw deleted_snapshot{"a file", "it is gone"};
+      throw std::runtime_error{"a later one replaces it"};
+    };
+    caf::anon_send(disk.persister, build_job{caf::actor_cast<state_listener>(reader), {}});
+  }
   SUBCASE("entries") {
+    SUBCASE("without space") {}
+    SUBCASE("of a deleted segment") {
+      error = ENOENT;
+    }
     caf::anon_send(disk.worker, carry_out_read{caf::actor_cast<log_reader_actor>(reader), {}, 1, [&] {
                                                  open();
                                                  return std::vector<entry_batch>{};

@@ -1,6 +1,7 @@
 // What becomes of clients' operations while leaders come and go, links break, and answers come late or never.
 #include "actors/requests/client_requests.hpp"
 #include "tests/cores/lone_peer.hpp"
+#include "tests/peer/leader_parts.hpp"
 
 #include <deque>
 #include <functional>
@@ -304,4 +305,17 @@ TEST_CASE("Whatever leaders and links do, each operation is answered once, and c
   }
   CHECK(answered > refused / 2);
   MESSAGE(answered << " answered, " << refused << " refused");
+}
+
+TEST_CASE("A full disk lets senders try again for a moment, so that its report reaches them before the refusal") {
+  leader_parts peer{{}, 0, 0};
+  client_requests requests{peer.context};
+  const auto command = single_entry(entry_kind::command, "x");
+  REQUIRE_FALSE(requests.propose(command)); // No follower has it, so the leader cannot hand over.
+  peer.leader.hears(disk_room{true});
+  CHECK(requests.propose(command) == refusal::busy);
+  peer.context.are_commands_resent = true;
+  CHECK(requests.propose(command) == refusal::no_leader);
+  peer.context.now += 250ms;
+  CHECK(requests.propose(command) == refusal::busy);
 }

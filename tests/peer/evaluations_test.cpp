@@ -383,7 +383,7 @@ TEST_CASE_FIXTURE(scribe_applier, "Commands that allocate the last memory end ba
   std::exchange(release, nullptr)();
   step(view_released{});
   CHECK(*machine->copies == 4);
-  CHECK_THROWS_AS(static_cast<void>(abandoned->next_chunk()), out_of_space);
+  CHECK_THROWS_AS(static_cast<void>(abandoned->next_chunk()), snapshot_abandoned);
 
   const auto retry = view().view;
   machine->reached = shortage::writes;

@@ -60,6 +60,18 @@ TEST_CASE_FIXTURE(scheduled_leader, "The log goes only up to an older snapshot t
   CHECK(plan.value_or(raft_event::compact{}).up_to == log_index{10});
 }
 
+TEST_CASE_FIXTURE(scheduled_leader, "A failed snapshot keeps its own cause, until one is written") {
+  CHECK_FALSE(schedule.handle(snapshot_written{{}, {}, "no inodes", disk_fault::no_inodes}));
+  CHECK(schedule.fault() == disk_fault::no_inodes);
+  CHECK_FALSE(schedule.lacks_memory());
+  CHECK_FALSE(schedule.handle(snapshot_written{{}, {}, "no memory", disk_fault::none, true}));
+  CHECK(schedule.fault() == disk_fault::none);
+  CHECK(schedule.lacks_memory());
+  context.now += 1s;
+  CHECK_FALSE(snapshot_at(5));
+  CHECK_FALSE(schedule.lacks_memory());
+}
+
 TEST_CASE_FIXTURE(scheduled_leader, "A snapshot that was not written is tried again a second later") {
   CHECK_FALSE(snapshot_at(5, "no space"));
   apply(6);

@@ -45,7 +45,7 @@ struct log_on_real_disk {
 
 } // namespace
 
-TEST_CASE("direct writes: appends of any size are durable after a sync, also if only the last was to be synchronous") {
+TEST_CASE("direct writes: appends of any size are durable after one sync") {
   constexpr auto most = block_appender::most_bytes;
   for (const std::size_t size : {1UL, 4096UL - 3, 4096UL, 10'000UL, most - 3, most, 2 * most + 7})
     for (const bool has_earlier_write : {false, true}) {
@@ -55,13 +55,13 @@ TEST_CASE("direct writes: appends of any size are durable after a sync, also if 
       replace_durably(disk, "file", expected + std::string(3 * most - 3, '\0'));
       block_appender appender{disk.open("file", open_mode::update), expected.size()};
       const auto syncs_before = disk.count().syncs;
-      const auto append = [&](std::string_view bytes, bool sync_follows) {
-        appender.append(std::array{bytes.substr(0, 1), bytes.substr(1)}, sync_follows);
+      const auto append = [&](std::string_view bytes) {
+        appender.append(std::array{bytes.substr(0, 1), bytes.substr(1)});
         expected += bytes;
       };
       if (has_earlier_write)
-        append(std::string(5000, 'e'), false);
-      append(noise(size, size), true);
+        append(std::string(5000, 'e'));
+      append(noise(size, size));
       appender.sync();
       CHECK(disk.count().syncs == syncs_before + 1);
       disk.crash_losing_all();

@@ -206,11 +206,6 @@ ssize_t pwritev(int file, const iovec* from, int count, off_t offset) {
   return troupe::test::write(file, from, count, offset);
 }
 
-ssize_t pwritev2(int file, const iovec* from, int count, off_t offset, int) {
-  const auto written = troupe::test::write(file, from, count, offset);
-  return written < 0 || fdatasync(file) != 0 ? -1 : written;
-}
-
 ssize_t pread(int file, void* into, size_t size, off_t offset) {
   return troupe::test::read(file, into, size, offset);
 }

@@ -7,10 +7,11 @@
 //   /tmp/d.fail          while it exists, fdatasync and fsync fail with EIO, and _exit takes half a second
 //   /tmp/d.fail-at       holds a number: that fdatasync or fsync of the process, counted from 1, fails with EIO
 //   /tmp/d.full          while it exists, pwrite and pwritev fail with ENOSPC
+//   /tmp/d.quota         likewise, with EDQUOT
 //   /tmp/d.short         while it exists, pwrite and pwritev write about half of what they are given
 //   /tmp/d.undo          a directory: what files held before writes that are not synced is noted there
 //
-// A synchronous write counts as a write and a sync.
+// Like a FUSE mount, it ignores RWF_DSYNC.
 // disk_faults.hpp and power_failure.hpp are the other end.
 
 #include "tests/process/undo_journal.hpp"
@@ -167,6 +168,10 @@ ssize_t write(int file, std::vector<iovec> parts, off_t offset) {
     errno = ENOSPC;
     return -1;
   }
+  if (control_file{"quota"}.exists()) {
+    errno = EDQUOT;
+    return -1;
+  }
   if (control_file{"short"}.exists())
     halve(parts);
   const std::scoped_lock lock{noting};
@@ -207,10 +212,8 @@ ssize_t pwritev(int file, const iovec* from, int count, off_t offset) {
   return write(file, from, count, offset);
 }
 
-// Troupe's only flag is RWF_DSYNC.
 ssize_t pwritev2(int file, const iovec* from, int count, off_t offset, int) {
-  const auto written = write(file, from, count, offset);
-  return written < 0 || fdatasync(file) != 0 ? -1 : written;
+  return write(file, from, count, offset);
 }
 
 ssize_t pwritev64(int file, const iovec* from, int count, off_t offset) {

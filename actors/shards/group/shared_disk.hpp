@@ -14,7 +14,7 @@ inline void add_counts(duration_histogram& sum, const duration_histogram& more) 
   sum.sum += more.sum;
 }
 
-/// Adds to `node` what `replica` knows of syncs and full disks.
+/// Adds to `node` what `replica` knows of syncs, full disks and failed snapshots.
 inline void add_disk_state(peer_state& node, const peer_state& replica) {
   if (replica.sync_times.count() > 0
       && (node.sync_times.count() == 0 || replica.since_last_sync < node.since_last_sync)) {
@@ -24,6 +24,11 @@ inline void add_disk_state(peer_state& node, const peer_state& replica) {
   add_counts(node.sync_times, replica.sync_times);
   node.sync_pending_for = std::max(node.sync_pending_for, replica.sync_pending_for);
   node.is_disk_full = node.is_disk_full || replica.is_disk_full;
+  node.full_disk_cause = std::max(node.full_disk_cause, replica.full_disk_cause);
+  if (node.missing_file.empty())
+    node.missing_file = replica.missing_file;
+  node.snapshot_lacks_memory = node.snapshot_lacks_memory || replica.snapshot_lacks_memory;
+  node.has_too_many_effects = node.has_too_many_effects || replica.has_too_many_effects;
   node.lacks_room = node.lacks_room || replica.lacks_room;
   for (const auto id : replica.full_disks)
     add_full_disk(node.full_disks, id);

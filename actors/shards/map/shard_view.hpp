@@ -84,6 +84,8 @@ struct shard_view {
   /// Pairs of sender and receiver: the receiver is connected, and reports that the sender's own link to it is down.
   std::set<std::pair<peer_id, peer_id>> cut_links;
   std::set<peer_id> full;
+  /// The groups that refuse writes because of disks, with those disks.
+  std::map<group_id, std::map<peer_id, disk_fault>> full_disks;
   std::set<peer_id> behind; ///< The connected nodes with a replica that is missing, or has not caught up.
   std::map<std::pair<group_id, peer_id>, replica_health> health; ///< Of each member of each group in `map`.
   std::set<group_id> ahead;                ///< The groups whose time is ahead of their members' clocks.

@@ -20,7 +20,8 @@ void cluster_picture::receive(peer_id from, const node_report& report, instant n
   const auto before = connected_.find(from);
   has_changed_ = has_changed_ || before == connected_.end() || before->second.is_full != report.is_full
       || before->second.senders != report.senders || before->second.is_behind != report.is_behind
-      || before->second.unready != report.unready;
+      || before->second.unready != report.unready || before->second.refusing != report.refusing
+      || before->second.full_disk_cause != report.full_disk_cause;
   connected_[from] = {report, now};
   for (auto& [group, known] : leaders_)
     if (known.leader == from && !report.leads.contains(group)) {
@@ -237,6 +238,27 @@ void cluster_picture::describe_service(shard_view& view) const {
       view.unserved.insert(view.unserved.end(), shard);
 }
 
+// The leader knows best. But a group may have none, or one of a release before 0.6, which does not report this.
+std::vector<peer_id> cluster_picture::disks_that_stop(group_id id, const data_group& group) const {
+  std::vector<peer_id> full;
+  std::size_t with_room = 0;
+  bool is_leader_full = false;
+  for (const auto& each : group.members) {
+    const auto* report = report_of(each.id);
+    if (report == nullptr)
+      continue;
+    if (report->refusing.contains(id))
+      return report->refusing.at(id);
+    if (health_of(id, each.id) == replica_health::disk_full) {
+      full.push_back(each.id);
+      is_leader_full = is_leader_full || report->leads.contains(id);
+    } else {
+      ++with_room;
+    }
+  }
+  return is_leader_full || 2 * with_room <= group.members.size() ? full : std::vector<peer_id>{};
+}
+
 void cluster_picture::describe(shard_view& view) const {
   describe_service(view);
   view.leaders = leaders_;
@@ -249,6 +271,9 @@ void cluster_picture::describe(shard_view& view) const {
     }
     if (const auto* led = leaders_report(id); led != nullptr && led->is_time_ahead)
       view.ahead.insert(id);
+    for (const auto node : disks_that_stop(id, group))
+      view.full_disks[id][node] =
+          std::max(disk_fault::no_space, is_connected(node) ? connected_.at(node).full_disk_cause : disk_fault::none);
   }
   for (shard_id shard = 0; shard < shards_; ++shard)
     view.groups.push_back(router_.group_of(shard));

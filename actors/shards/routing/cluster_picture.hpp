@@ -65,6 +65,8 @@ private:
   /// Returns whether `disk` has replaced one whose shards it can all take, within the margin of its memory limit.
   [[nodiscard]] bool inherits(const shard_map& map, const group_member& disk) const;
   [[nodiscard]] bool needs_memory(const shard_map& map, const group_member& node, group_id source) const;
+  /// Returns the members whose full disks make a group refuse writes.
+  [[nodiscard]] std::vector<peer_id> disks_that_stop(group_id id, const data_group& group) const;
   void describe_service(shard_view& view) const;
   void note_sizes(const node_report& report);
 

@@ -22,6 +22,7 @@ enum class report_field : std::uint64_t {
   paces = 32,
   last_cancelled = 33,
   log_ends = 40,
+  full_disks = 50,
 };
 
 /// Appends the field that `put_content` writes, unless it writes nothing.
@@ -78,6 +79,19 @@ void put_report_fields(std::string& body, const node_report& own) {
     for (const auto& [group, end] : own.log_ends)
       put_numbers(out, group, end.term, end.index);
   });
+  put_report_field(body, report_field::full_disks, [&](std::string& out) {
+    if (own.full_disk_cause != disk_fault::none || !own.refusing.empty())
+      put_numbers(out, own.full_disk_cause);
+    for (const auto& [group, nodes] : own.refusing)
+      for (const auto node : nodes)
+        put_numbers(out, group, node);
+  });
+}
+
+void take_full_disks(number_reader& in, node_report& report) {
+  in.take(report.full_disk_cause);
+  while (!in.rest().empty())
+    in.take(report.refusing[in.next<group_id>()].emplace_back());
 }
 
 /// Skips a field of a later release.
@@ -105,6 +119,7 @@ void take_report_field(report_field tag, number_reader& in, node_report& report)
       in.take(end.term, end.index);
     }
     break;
+  case report_field::full_disks: take_full_disks(in, report); break;
   case report_field::sizes:
     while (!in.rest().empty()) {
       auto& sizes = report.sizes[in.next<group_id>()];

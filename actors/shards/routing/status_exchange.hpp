@@ -52,6 +52,9 @@ struct node_report {
   std::map<group_id, log_position> log_ends = {}; ///< Of the open replicas.
 
   std::map<std::uint64_t, std::uint64_t> reserved = {}; ///< See `budget_changed`.
+
+  disk_fault full_disk_cause = disk_fault::none;
+  std::map<group_id, std::vector<peer_id>> refusing = {}; ///< The full disks for which its leaders refuse writes.
 };
 
 /// Encodes and orders the frames. A lost status is repeated anyway, and a lost notice is detected.

@@ -112,7 +112,7 @@ void narrator::before(const raft& peer, std::optional<peer_message> message) {
   dropped_replies_ = state.counters.stale_replies_dropped;
 
   const auto* append = handled<append_entries>();
-  if (append == nullptr || !state.history.hears(append->about.from) || state.disk.is_congested() || state.is_disk_full)
+  if (append == nullptr || !state.history.hears(append->about.from) || state.disk.is_congested() || state.room.is_full)
     return;
   if (append->about.term < state.term()) {
     append_words_ = " refuses "
