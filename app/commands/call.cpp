@@ -68,11 +68,12 @@ bool call::has_level(feature_level level) const {
   return all.context().level >= level;
 }
 
-// A page does not depend on what its transaction has replied before, since most replicas skip the reads.
+// The next command of a transaction or script may delete the rest. Only a script's commands have a higher limit.
 std::size_t call::page_bytes() const {
-  constexpr std::size_t spare_bytes = std::size_t{64} << 10; // For the cursor, and a transaction's short replies.
-  return has_level(feature::replies_that_fit) ? std::max(reply.limit(), kv::max_answer_bytes) - spare_bytes
-                                              : reply_writer::no_limit;
+  constexpr std::size_t spare_bytes = std::size_t{64} << 10; // For the cursor, and for streams without entries.
+  const bool can_ask_again = !all.context().is_in_whole_transaction && reply.limit() <= kv::max_answer_bytes;
+  return can_ask_again && has_level(feature::replies_that_fit) ? kv::max_answer_bytes - spare_bytes
+                                                               : reply_writer::no_limit;
 }
 
 void call::check_timeout(std::optional<std::int64_t> timeout) const {

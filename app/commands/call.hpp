@@ -89,7 +89,7 @@ public:
   [[noreturn]] static void refuse_at_limit(std::string_view text) { throw refused{std::string{text}, true}; }
 
   /// Returns the bytes for the items of a reply whose caller asks again for the rest, as with SCAN.
-  /// They are unlimited below `feature::replies_that_fit`.
+  /// Returns `reply_writer::no_limit` where no reply is shortened, as in a transaction that writes.
   [[nodiscard]] std::size_t page_bytes() const;
 
   /// Throws `refused` unless the entry has budget for `bytes` more, in the place of `replaced` if that is not null.

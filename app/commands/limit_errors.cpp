@@ -11,17 +11,17 @@ namespace {
 
 std::string_view smaller_request_for(const command& row) {
   static constexpr std::pair<std::string_view, std::string_view> by_group[] = {
-      {"list", "a part at a time, as with LRANGE key 0 999 and LTRIM key 1000 -1, or LPOP key 1000"},
-      {"hash", "a part at a time, as with HSCAN, or with fewer fields"},
-      {"set", "a part at a time, as with SSCAN, or SPOP key 1000"},
-      {"sorted-set", "a part at a time, as with ZRANGE key 0 999, or ZPOPMIN key 1000"},
-      {"stream", "fewer entries or streams at a time, as with COUNT 1000"},
-      {"geo", "fewer members at a time, as with COUNT 1000"},
+      {"list", "fewer elements at a time, with a shorter range, or LPOP with a lower count"},
+      {"hash", "fewer fields at a time, as with HSCAN and a lower COUNT"},
+      {"set", "fewer members at a time, as with SSCAN or SPOP and a lower count"},
+      {"sorted-set", "fewer members at a time, with a shorter range, or ZPOPMIN with a lower count"},
+      {"stream", "fewer entries or streams at a time, with a lower COUNT"},
+      {"geo", "fewer members at a time, with a lower COUNT"},
       {"string", "fewer keys at a time, or for a part with GETRANGE"}};
   for (const auto& [group, request] : by_group)
     if (group == row.group)
       return request;
-  return "fewer keys or elements at a time, as with SCAN, or SORT with LIMIT";
+  return "fewer keys or elements at a time, as with SCAN and a lower COUNT, or SORT with LIMIT";
 }
 
 } // namespace

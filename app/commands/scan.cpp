@@ -75,7 +75,7 @@ void scan_page::add(std::string_view item) {
 // A cursor cannot stand between any two items. So a page that is too large is scanned again, and not cut.
 void reply_scanned(call& c, std::uint64_t count, const std::function<std::uint64_t(std::uint64_t, scan_page&)>& scan) {
   for (bool is_first = true;; is_first = false) {
-    const bool is_last = count == 1 || !c.has_level(feature::replies_that_fit);
+    const bool is_last = count == 1 || c.page_bytes() == reply_writer::no_limit;
     scan_page page{is_last ? c.reply.limit() : c.page_bytes()};
     std::uint64_t next = 0;
     try {

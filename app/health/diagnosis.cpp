@@ -2,6 +2,7 @@
 
 #include "actors/members/change.hpp"
 #include "actors/members/remedies.hpp"
+#include "app/health/group_health.hpp"
 #include "app/health/service_problems.hpp"
 #include "messages/disk_space.hpp"
 
@@ -118,8 +119,8 @@ void diagnosis::list_members(const peer_state& peer, const health_records& recor
       one.role = is_led ? "follower" : "leader";
     if (one.role == "follower" && !is_voting(one))
       one.role = "learner";
-    if (one.report || is_led)
-      one.is_disk_full = (one.report && one.report->has_full_disk(id)) || (is_led && leader->has_full_disk(id));
+    if (one.report || is_led) // A data group's leader may still remember the disk that this one has replaced.
+      one.is_disk_full = one.report ? one.report->has_full_disk(id) : leader->has_full_disk(id);
     if (one.report && &*one.report == leader)
       one.lag = 0;
     else if (led != nullptr && led->match > log_index{})
@@ -314,8 +315,8 @@ void diagnosis::check_clocks() {
 std::string diagnosis::why_busy(bool is_write) const {
   const auto* leader = leader_report();
   const std::string many = is_write ? "too many writes wait " : "too many reads wait ";
-  if (const auto* refusing = leader_without_disk_space(); is_write && refusing != nullptr)
-    return disks_in_words(faults_at(*refusing));
+  if (const auto* refusing = leader_without_disk_space(); refusing != nullptr)
+    return disks_in_words(faults_at(*refusing)).append(is_write ? "" : reads_need_the_log);
   if (own().leader == nobody)
     return many + "for a leader to be elected (--max-forwarded)";
   if (own().leader != self_ && is_write && leader == nullptr)

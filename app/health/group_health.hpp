@@ -7,6 +7,9 @@
 
 namespace troupe::resp {
 
+/// Follows the words for a full disk, in the refusal of a read.
+inline constexpr auto reads_need_the_log = ", and a read needs the log if it meets an expired key or follows a write";
+
 /// Returns the group's leader, also if only a follower reports of it. Returns `nobody` if none is known.
 [[nodiscard]] peer_id live_leader_of(const sharding::shard_view& view, group_id group);
 

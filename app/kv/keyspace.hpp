@@ -72,6 +72,7 @@ struct apply_context {
   bool is_reply_replicated = false;
   /// Counts the work of a transaction's writes, as `call::spend` does. Null outside of one.
   std::uint64_t* transaction_work = nullptr;
+  bool is_in_whole_transaction = false; ///< See `commands::runs_whole`.
   /// An uploaded argument of the command. If the command sets that very key and value, nothing is copied.
   const record* uploaded = nullptr;
   /// The answers of the query, if they may share large values. Its reply is written to their `bytes`.

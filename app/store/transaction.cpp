@@ -163,6 +163,7 @@ public:
     const bool was_replicated = context_.is_reply_replicated;
     context_.is_reply_replicated = was_replicated || !runs_reads_apart_;
     context_.transaction_work = runs_reads_apart_ ? &work_ : nullptr;
+    context_.is_in_whole_transaction = is_whole_;
     bool has_refusal = false;
     bool has_written = false;
     reply::append_array(out_, steps_.size());
@@ -178,6 +179,7 @@ public:
     context_.is_refused = has_refusal && !has_written;
     context_.is_reply_replicated = was_replicated;
     context_.transaction_work = nullptr;
+    context_.is_in_whole_transaction = false;
     reads_.fit(out_, budget_beside(out_.size() - begin_ - reads_.bytes()));
   }
 

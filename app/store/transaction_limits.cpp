@@ -32,6 +32,7 @@ std::string try_steps(kv::databases& trial, std::span<const transaction_step> st
   std::uint64_t skipped = 0;
   context.transaction_work = &work;
   context.skipped_reply_bytes = &skipped;
+  context.is_in_whole_transaction = runs_whole(steps, context.level);
   reply_meter meter;
   std::string reply;
   std::string error;

@@ -8,9 +8,10 @@ file(GLOB_RECURSE server CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/app/*.cpp)
 list(FILTER server EXCLUDE REGEX "^${PROJECT_SOURCE_DIR}/app/(cli/|workloads/|http/|server/|health/health_actor)")
 file(GLOB_RECURSE shards CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/shards/*.cpp)
 list(FILTER shards EXCLUDE REGEX "(shard_actor|replica_keeper).cpp$")
-add_library(troupe_looked_at STATIC ${looked_at} ${server} ${shards} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
+file(GLOB tls CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/tls/*.cpp)
+add_library(troupe_looked_at STATIC ${looked_at} ${server} ${shards} ${tls} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/hello.cpp ${PROJECT_SOURCE_DIR}/actors/port/request_batcher.cpp
-            ${PROJECT_SOURCE_DIR}/actors/tls/secrets.cpp ${PROJECT_SOURCE_DIR}/actors/members/change.cpp
+            ${PROJECT_SOURCE_DIR}/actors/members/change.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/endpoint.cpp
             ${PROJECT_SOURCE_DIR}/actors/client/resp_reply_reader.cpp ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp)
 target_include_directories(troupe_looked_at PUBLIC ${PROJECT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/include)
@@ -44,9 +45,7 @@ troupe_fuzz(resp_parser -max_len=2048 ${words})
 troupe_fuzz(conversation -max_len=1024 ${words})
 troupe_fuzz(transcript -max_len=1024 ${words})
 troupe_fuzz(tls -max_len=2048 ${words})
-file(GLOB tls CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/tls/*.cpp)
-list(FILTER tls EXCLUDE REGEX "secrets.cpp$")
-target_sources(fuzz_tls PRIVATE ${tls} ${PROJECT_SOURCE_DIR}/app/cli/cert/authority.cpp)
+target_sources(fuzz_tls PRIVATE ${PROJECT_SOURCE_DIR}/app/cli/cert/authority.cpp)
 troupe_fuzz(reply -max_len=2048 ${words})
 # Strings grow up to 16 MiB, and by half as much again where more is expected.
 troupe_fuzz(store -max_len=2048 -malloc_limit_mb=64 -dict=${CMAKE_CURRENT_SOURCE_DIR}/store.dict)

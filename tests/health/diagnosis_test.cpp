@@ -184,16 +184,24 @@ TEST_CASE("A write that waits for room is no hanging disk, and only disks that s
   CHECK(three.nodes[1].log == lines{"event=follower_disk_full node=2"});
   CHECK(three.seen_by(1).why_busy(true) == "too many writes wait to be committed and applied (--max-uncommitted)");
   CHECK(three.seen_by(3).why_busy(true) == "too many writes wait for the leader, node 1");
+  CHECK(three.seen_by(3).why_busy(false) == "too many reads wait for the leader, node 1");
   three.at(1).full_disks.emplace_back(3);
   three.at(1).lacks_room = true;
   three.run(2s);
   CHECK(three.seen_by(3).why_busy(true) == "the disks of nodes 2 and 3 are full");
-  CHECK(three.seen_by(3).why_busy(false) == "too many reads wait for the leader, node 1");
+  CHECK(three.seen_by(3).why_busy(false).starts_with("the disks of nodes 2 and 3 are full, and a read needs the log"));
   three.at(1).lacks_room = false;
   three.at(2).lacks_room = true; // It leads a data group.
   three.at(2).full_disks = three.at(1).full_disks;
   three.run(2s);
   CHECK(three.seen_by(3).why_busy(true) == "the disks of nodes 2 and 3 are full");
+}
+
+TEST_CASE("A new disk is not called full because a leader remembers the one that it has replaced") {
+  virtual_cluster three;
+  three.at(1).full_disks = {peer_id{2}};
+  three.run(2s);
+  CHECK(three.problems(3).empty());
 }
 
 TEST_CASE("A member of release 0.2 sends no reports, and is no problem") {

@@ -45,13 +45,13 @@ def check_transactions(case, node, call):
     for commands in drain, (script, *drain):
         call("WATCH", "{a}other")
         wait_for(lambda: node.info("total_watched_keys") == "1", "the watch")
-        check_error(case, call.transaction(*commands), "^EXECABORT .* 48 MiB at LRANGE.* LPOP key 1000")
+        check_error(case, call.transaction(*commands), "^EXECABORT .* 48 MiB at LRANGE.* lower count")
         wait_for(lambda: node.info("total_watched_keys") == "0", "the end of the watch")
     session = "TROUPE.ONCE", "s" * 16, int(time.time() + 1800) * 1000, 1
     for commands in drain, (script, *drain):
         check_error(case, call.transaction(*commands, once=session), "^EXECABORT .* 48 MiB")
     case.assertEqual(call.transaction(script, ("LLEN", "{a}jobs"), once=session), [1, COUNT])
-    check_error(case, call("LPOP", "{a}jobs", COUNT), "^the reply .* nothing was done; ask for a part")
+    check_error(case, call("LPOP", "{a}jobs", COUNT), "^the reply .* nothing was done; ask for fewer")
     check_error(case, call("BLMPOP", 0, 1, "{a}jobs", "LEFT", "COUNT", COUNT), "nothing was done")
     check_error(case, call("LRANGE", "{a}jobs", 0, -1), "48 MiB")
     part = call.transaction(("LRANGE", "{a}jobs", 0, 1), ("LTRIM", "{a}jobs", 2, -1), ("LLEN", "{a}jobs"))
@@ -80,6 +80,8 @@ def check_scans(case, _, call):
         call("FLUSHALL")
         for name in names:
             call(*add(name))
+        if "k" in scan:
+            check_error(case, call.transaction((*scan, 0, "COUNT", 1000), ("DEL", "k")), "^EXECABORT")
         cursor, first = call(*scan, 0, "COUNT", 1000)
         cursor, second = call(*scan, cursor, "COUNT", 1000)
         case.assertEqual((cursor, len(first + second)), (b"0", step * COUNT), scan)
@@ -100,6 +102,8 @@ def check_streams(case, _, call):
             call("XADD", key, each, "f", LARGE)
     both = "STREAMS", "{s}long", "{s}short"
     group = "XREADGROUP", "GROUP", "g", "c", *both
+    for command in ("XREAD", *both, 0, 0), (*group, ">", ">"):
+        check_error(case, call.transaction(command, ("DEL", "{s}long")), "^EXECABORT .* lower COUNT")
     case.assertEqual(read("XREAD", *both, 0, 0), [IDS[:50]])
     case.assertEqual(read("XREAD", *both, IDS[49], 0), [IDS[50:], IDS[:1]])
     case.assertEqual(read(*group, ">", ">"), [IDS[:50]])

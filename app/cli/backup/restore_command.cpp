@@ -130,7 +130,7 @@ public:
     if (users_)
       std::cout << "; users: " << user_commands_.size() << " restored, " << users_->all().size() - user_commands_.size()
                 << " kept as the cluster had them";
-    if (users_ && users_->find(users::default_user)->needs_no_password)
+    if (users_ && users_->find(users::default_user)->is_on && users_->find(users::default_user)->needs_no_password)
       std::cout << "\nthe backup has no password for default: a node without --password-file admits everybody";
     if (left_out_ > 0)
       std::cout << "\nleft out " << keys_in_words(left_out_) << ", for which the cache has no room";
@@ -147,8 +147,8 @@ private:
     progress_.clear();
     std::cerr << "troupe restore: " << why.words.substr(0, why.words.find_last_not_of('.') + 1) << partial_key_;
     if (written_ > 0)
-      std::cerr << ". " << keys_in_words(written_)
-                << " are written; once that is mended, run it again with --replace: it begins anew";
+      std::cerr << ". " << keys_in_words(written_) << (written_ == 1 ? " is" : " are")
+                << " written; once that is mended, run it again with --replace: it begins anew";
     else if (has_begun_)
       std::cerr << ". Some keys may be written; once that is mended, run it again with --replace: it begins anew";
     else

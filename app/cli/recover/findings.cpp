@@ -171,7 +171,7 @@ private:
         current.push_back(id);
     std::ranges::sort(current);
     if (current.size() > result_.members.size() / 2)
-      say("If these are the nodes' own disks and not copies, nothing needs to be recovered: start "
+      say("If these are the nodes' own disks and not copies, and you can log in, nothing needs to be recovered: start "
           + nodes_in_words(current) + " on them, and the cluster goes on.");
   }
 

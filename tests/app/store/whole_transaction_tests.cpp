@@ -54,8 +54,8 @@ TEST_CASE("I49: a transaction whose replies are too large has no effect") {
   two.write({"xadd", "stream", "1-1", "f", large});
   two.write({"xgroup", "create", "stream", "g", "0"});
   two.write({"rpush", "names", "ring"});
-  two.check_aborted({{"lrange", "list", "0", "-1"}, {"del", "list"}}, "LRANGE key 0 999");
-  two.check_aborted({{"lpop", "list", "49"}}, "LPOP key 1000");
+  two.check_aborted({{"lrange", "list", "0", "-1"}, {"del", "list"}}, "shorter range");
+  two.check_aborted({{"lpop", "list", "49"}}, "lower count");
   two.check_aborted({{"lrange", "list", "0", "29"}, {"lpop", "list", "20"}}, "split the transaction");
   two.check_aborted({{"dump", "list"}, {"del", "list"}}, "at DUMP");
   two.check_aborted({with({"mget"}, {"string"}, 49)}, "fewer keys");
