@@ -7,6 +7,7 @@ set(actors
     node.cpp
     running_node.cpp
     managed_node.cpp
+    durable_peer.cpp
     peer/peer.cpp
     replicator/replicator.cpp
     persister/persister.cpp

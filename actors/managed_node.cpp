@@ -1,4 +1,6 @@
 // The managed interface: a running node with a port, and, unless it is given one, an actor system of its own.
+#include "actors/managed_node.hpp"
+
 #include "actors/link/tickets.hpp"
 #include "actors/link/url_password.hpp"
 #include "actors/peer/handles.hpp"
@@ -191,6 +193,22 @@ struct own_system {
 
 } // namespace
 
+node_options checked_options(const node_config& config) {
+  return options_of(config, nullptr, nullptr);
+}
+
+node_end_handler end_handler_of(const node_config& config) {
+  return config.on_end ? config.on_end : end_process;
+}
+
+void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer) {
+  if (const auto loaded = credentials_of(config)) {
+    caf::anon_send(acceptor, credentials_reloaded{loaded});
+    if (observer != nullptr)
+      observer->renew(loaded);
+  }
+}
+
 /// Members end in the reverse order: first the node, last what its actors use.
 struct node::inside {
   std::unique_ptr<file_system> files = real_file_system();
@@ -215,7 +233,7 @@ struct node::inside {
          const typed_parts::typed_interface* typed = nullptr, const sharding::setup* sharded = nullptr)
       : system{given ? *given : own.emplace().system}, has_agenda{machine && machine->effects_and_timers() != nullptr},
         observer{config.http ? config.http(config) : nullptr}, running{system, *files, options_of(config, machine.get(), sharded), machine,
-                config.on_end ? config.on_end : end_process},
+                end_handler_of(config)},
         peer{running.peer()}, whole{running.whole()},
         port{spawn_port(system, placement::io, peer, {config.gather}, describe_program(machine, {config.id, running.start_id()}, typed))},
         public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, shards{running.shards()},
@@ -389,11 +407,7 @@ std::string node::listening_at() const {
 }
 
 void node::reload_certificates() {
-  if (const auto loaded = credentials_of(inside_->started_with)) {
-    caf::anon_send(inside_->acceptor, credentials_reloaded{loaded});
-    if (inside_->observer)
-      inside_->observer->renew(loaded);
-  }
+  renew_certificates(inside_->started_with, inside_->acceptor, inside_->observer.get());
 }
 
 void node::stop() {

@@ -96,6 +96,7 @@ peer_troupe make_peer(caf::actor_system& system, peer_parts parts, const std::op
   if (known)
     parts.members = configuration::of({parts.self}); // Not looked at any further.
   require_whole(parts);
+  report_if_remote(parts.self, "service", caf::actor_cast<caf::actor>(parts.service));
   parts.on_fatal = once(parts.on_fatal ? std::move(parts.on_fatal) : abort_with);
   auto on_disk = parts.machine ? checkpoints::resume(*parts.machine, levels.options.own.supported) : std::nullopt;
   peer_actor_parts made;

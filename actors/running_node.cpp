@@ -160,11 +160,14 @@ private:
 };
 
 /// A node without its peer would go on listening and refuse everything: it ends.
-caf::behavior watch_over(caf::event_based_actor* self, const peer_actor& peer, const node_end_handler& on_end) {
+/// With `may_stop`, the node's owner closes it after an orderly end of the peer.
+caf::behavior watch_over(caf::event_based_actor* self, const peer_actor& peer, const node_end_handler& on_end,
+                         bool may_stop) {
   watch_exceptions(*self);
   self->monitor(peer);
-  self->set_down_handler([on_end](const caf::down_msg&) {
-    on_end({node_end::reason::failed, "the peer has ended unasked"});
+  self->set_down_handler([on_end, may_stop](const caf::down_msg& m) {
+    if (!may_stop || m.reason != caf::exit_reason::user_shutdown)
+      on_end({node_end::reason::failed, "the peer has ended unasked"});
   });
   return {[](const stop_peer&) {}};
 }
@@ -287,7 +290,8 @@ membership running_node::open_directory(file_system& files, node_options& option
   if (noted && !options.ticket)
     check_first_start(files, options.data_directory, noted->members, founders);
   // Others may have joined while this node was away.
-  if (noted && noted->founding == founding_step::founded && std::all_of(noted->members.begin(), noted->members.end(), is_named))
+  if (noted && !options.service && noted->founding == founding_step::founded
+      && std::all_of(noted->members.begin(), noted->members.end(), is_named))
     founders = noted->members;
   if (options.ticket)
     founders = noted ? noted->members : std::vector{options.self};
@@ -392,6 +396,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   parts.others.insert(dialers_.begin(), dialers_.end());
   parts.store = std::move(store);
   parts.machine = std::move(machine);
+  parts.service = options.service;
   parts.where = options.where;
   parts.on_fatal = [on_end](const std::string& words) { on_end({node_end::reason::failed, words}); };
   if (options.shards) {
@@ -405,7 +410,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   troupe_ =
       make_peer(system_, std::move(parts), members, {levels_now, caf::actor_cast<promise_keeper>(keeper_), session});
 
-  guard_ = system_.spawn(watch_over, troupe_.peer, on_end);
+  guard_ = system_.spawn(watch_over, troupe_.peer, on_end, options.service != nullptr);
   if (shards_)
     shards_->attach(troupe_.peer, replicas);
   if (program) // `make_peer` has checked the snapshot, so no layout is recorded that contradicts it.

@@ -53,6 +53,8 @@ struct node_options {
   versioned_level wanted_feature_level = 1;
   /// Makes the node sharded. `cluster` must then be a `name_with_shards`, and `max_feature_level` at least 2.
   std::optional<sharding::setup> shards;
+  /// Receives the commands in place of a state machine. The members are then fixed, and the peer may stop before its node.
+  service_actor service;
 };
 
 /// Reads the files, and checks that the other nodes would take them for this node's. Null if there are none and `tls`

@@ -1,8 +1,11 @@
 #include "actors/peer/peer.hpp"
 
 #include "actors/answering.hpp"
+#include "actors/logging.hpp"
 #include "actors/replicator/replicator.hpp"
 #include "messages/node_events.hpp"
+
+#include <caf/forwarding_actor_proxy.hpp>
 
 #include <ctime>
 
@@ -40,6 +43,7 @@ public:
             frequent(on<forward>()),
             frequent(on<forward_reply>()),
             frequent(on<evaluation_begun>()),
+            frequent([this](evaluation_labelled& m) { core_->note_label(std::move(m)); }),
             frequent(on<entries_evaluated>()),
             on<effect_done>(),
             on<request_vote>(),
@@ -160,8 +164,10 @@ private:
 
   peer_impl& introduce(const std::map<peer_id, raft_actor>& handles) {
     for (const auto& [id, handle] : handles)
-      if (id != parts_.self && std::exchange(parts_.others[id], handle) != handle)
+      if (id != parts_.self && std::exchange(parts_.others[id], handle) != handle) {
+        report_if_remote(parts_.self, std::to_string(id.value()), untyped(handle));
         step(member_introduced{id, address_of(handle)});
+      }
     return *this;
   }
 
@@ -265,6 +271,17 @@ events_.note(line.what, clock().now());
 
 peer_actor spawn_peer(caf::actor_system& system, placement where, peer_actor_parts parts) {
   return spawn_at<peer_impl, peer_actor>(system, where, std::move(parts));
+}
+
+bool report_if_remote(peer_id self, const std::string& name, const caf::actor& handle) {
+  // Other proxies, such as the simulator's links, are transports that work.
+  if (!handle || dynamic_cast<caf::forwarding_actor_proxy*>(caf::actor_cast<caf::abstract_actor*>(handle)) == nullptr)
+    return false;
+  logs().error("peer={} event=remote_handle of={} why=\"CAF's middleman cannot carry Troupe's messages\" "
+               "remedy=\"on each host, call troupe::make(system, node_config, service) of troupe/durable_peer.hpp "
+               "with a local service\"",
+               self.value(), name);
+  return true;
 }
 
 peer_insides look_into(const peer_actor& peer) {

@@ -26,6 +26,9 @@ struct peer_actor_parts : peer_core_parts {
 /// The peer is silent until it hears `begin`. Applier, persister and disk worker end with it, and it with them.
 [[nodiscard]] peer_actor spawn_peer(caf::actor_system& system, placement where, peer_actor_parts parts);
 
+/// Logs an error and returns true if `handle` is a proxy of CAF's middleman, which cannot carry Troupe's messages.
+bool report_if_remote(peer_id self, const std::string& name, const caf::actor& handle);
+
 struct peer_insides {
   const peer_core* core = nullptr; ///< Null once the peer has ended.
   const std::map<peer_id, replicator_actor>* replicators = nullptr;

@@ -248,7 +248,7 @@ struct lost_request {
 /// Stops a peer for good: it says nothing more, its actors end, its files are closed (the course's Kill()).
 struct stop_peer {};
 
-/// A committed entry as the bare interface delivers it: exactly once per start of the peer, in order, without gaps.
+/// A committed command (the course's ApplyMsg). It comes once per start of the peer, in order. Indices skip only no-ops.
 struct applied_command {
   peer_id peer; ///< Whose service this is.
   log_index index;

@@ -23,7 +23,7 @@ add_executable(examples_tests $<TARGET_OBJECTS:troupe_tests_main> examples_test.
 target_link_libraries(examples_tests PRIVATE doctest::doctest troupe_messages SQLite::SQLite3)
 target_compile_definitions(examples_tests PRIVATE TROUPE_EXAMPLES="$<TARGET_FILE_DIR:sql_node>"
                                                   TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>")
-add_dependencies(examples_tests replicated_counter troupe lock_server lock_server_1 lock_client sql_node bank_branches disk_shim)
+add_dependencies(examples_tests raft_peer replicated_counter troupe lock_server lock_server_1 lock_client sql_node bank_branches disk_shim)
 foreach(name replicated_counter lock_server lock_server_1 lock_client sql_node bank_branches examples_tests)
   troupe_cold(${name})
 endforeach()

@@ -6,9 +6,11 @@
 #include "tests/process/power_failure.hpp"
 #include "tests/support/free_ports.hpp"
 
+#include <algorithm>
 #include <array>
 #include <cstdio>
 #include <filesystem>
+#include <map>
 #include <set>
 
 namespace troupe::examples {
@@ -51,6 +53,67 @@ struct three_processes {
   std::string root = std::filesystem::temp_directory_path() / "troupe-examples-XXXXXX";
   std::vector<std::uint16_t> ports = testing::free_ports(3);
   std::array<std::optional<example_process>, 3> nodes;
+};
+
+/// Three of `raft_peer`: in network namespaces where that is permitted, and otherwise on loopback.
+struct raft_peers : three_processes {
+  /// The newest index of each kind of log line, since the peer's start.
+  struct progress {
+    unsigned long started = 0;
+    unsigned long applied = 0;
+    unsigned long snapshot = 0;
+    unsigned long installed = 0;
+  };
+
+  raft_peers() {
+    if (const auto why = testing::no_network_because())
+      MESSAGE("on loopback, because of ", *why);
+    else
+      network.emplace(3);
+  }
+
+  void start_peer(std::size_t i) {
+    seen.at(i) = {};
+    if (!network)
+      return start(i, {programs + "raft_peer"});
+    std::vector<std::string> command{programs + "raft_peer", std::to_string(i + 1), directory(i), "--insecure"};
+    for (std::size_t host = 1; host <= 3; ++host)
+      command.push_back(testing::host_network::address_of(host) + ":7301");
+    const testing::inside there{network->at(i + 1)};
+    nodes.at(i).emplace(std::move(command));
+  }
+
+  /// Also checks that indices rise, and that all peers have the same sum at an index.
+  void note(progress& peer, const std::string& line) {
+    const auto read = [&](const std::string& key, unsigned long& number) {
+      const auto at = line.find(key);
+      if (at != std::string::npos)
+        number = std::stoul(line.substr(at + key.size()));
+      return at != std::string::npos;
+    };
+    read("started index=", peer.started);
+    read("event=snapshot index=", peer.snapshot);
+    read("event=snapshot_installed index=", peer.installed);
+    const auto before = peer.applied;
+    if (unsigned long sum = 0; read("applied index=", peer.applied)) {
+      REQUIRE(read("sum=", sum));
+      CHECK(peer.applied > before);
+      CHECK(sums.emplace(peer.applied, sum).first->second == sum);
+    }
+  }
+
+  [[nodiscard]] bool logs_show(const auto& holds) {
+    return comes_true([&] {
+      for (std::size_t i = 0; i < 3; ++i)
+        while (const auto line = nodes.at(i) ? nodes.at(i)->read_line(0ms) : std::nullopt)
+          note(seen.at(i), *line);
+      return holds();
+    });
+  }
+
+  std::optional<testing::host_network> network;
+  std::array<progress, 3> seen;
+  std::map<unsigned long, unsigned long> sums;
 };
 
 struct lock_cluster : three_processes {
@@ -176,6 +239,31 @@ TEST_CASE_FIXTURE(lock_cluster, "Plain CAF clients keep their locks while the le
   CHECK(bob.ask("acquire printer 3600000") == "token 5");
   read_servers();
   CHECK(effects == std::set<std::string>{"effect 1: the lease of ada on scanner has ended"});
+}
+
+TEST_CASE_FIXTURE(raft_peers, "Three Raft peers lose their leader, and it returns after its entries were compacted") {
+  for (std::size_t i = 0; i < 3; ++i)
+    start_peer(i);
+  const auto have_all_applied = [&](unsigned long index) {
+    return logs_show([&] { return std::ranges::min(seen, {}, &progress::applied).applied >= index; });
+  };
+  REQUIRE(have_all_applied(3));
+  const std::size_t leader = std::ranges::max_element(seen, {}, &progress::started) - seen.begin();
+  nodes.at(leader).reset();
+  auto& one = seen.at((leader + 1) % 3);
+  auto& other = seen.at((leader + 2) % 3);
+  one.started = other.started = 0;
+  REQUIRE(logs_show([&] { return one.started + other.started > 0; }));
+  const auto missed = std::max(one.started, other.started);
+  REQUIRE(logs_show([&] { return std::min(one.snapshot, other.snapshot) >= missed; }));
+  // A further snapshot shows that the compaction behind that one is on the disk.
+  const auto compacted = std::max(one.applied, other.applied);
+  REQUIRE(logs_show([&] { return std::min(one.snapshot, other.snapshot) > compacted; }));
+  // The new leader's replicator still has the entries in memory. So the others restart first.
+  for (std::size_t i = 1; i <= 3; ++i)
+    start_peer((leader + i) % 3);
+  REQUIRE(logs_show([&] { return seen.at(leader).installed >= missed; }));
+  CHECK(have_all_applied(seen.at(leader).installed + 1));
 }
 
 TEST_CASE_FIXTURE(lock_cluster, "A plain CAF client on another host keeps its lock while the leader is killed") {
