@@ -48,6 +48,13 @@ find_package(ISAL REQUIRED)
 find_package(URING REQUIRED)
 find_package(spdlog REQUIRED)
 
+option(TROUPE_LABS "Build the tests of the course's Raft labs, and nothing else" OFF)
+if(TROUPE_LABS)
+  find_package(doctest REQUIRED)
+  add_subdirectory(tests/course)
+  return()
+endif()
+
 option(TROUPE_MUTANTS "Build historic bugs in, asleep until script/mutants or troupe sim --mutant wakes one" OFF)
 if(TROUPE_MUTANTS)
   add_compile_definitions(TROUPE_MUTANTS)
@@ -98,6 +105,13 @@ if(TROUPE_INSTALL)
   if(PROJECT_IS_TOP_LEVEL)
     include(cmake/package.cmake)
   endif()
+endif()
+
+if(PROJECT_IS_TOP_LEVEL) # The README's example needs none of the tests' packages.
+  add_executable(raft_peer EXCLUDE_FROM_ALL examples/raft_peer/peer.cpp)
+  target_link_libraries(raft_peer PRIVATE troupe_actors)
+  target_precompile_headers(raft_peer REUSE_FROM troupe_actors)
+  troupe_cold(raft_peer)
 endif()
 
 if(TROUPE_TESTS)

@@ -15,7 +15,7 @@ target_compile_definitions(troupe_library INTERFACE CAF_ENABLE_TYPE_ID_CHECKS)
 add_library(troupe::troupe ALIAS troupe_library)
 
 add_library(troupe_stage_library STATIC $<TARGET_OBJECTS:troupe_stage> $<TARGET_OBJECTS:troupe_stage_reports>
-                                        $<TARGET_OBJECTS:troupe_page>)
+                                        $<TARGET_OBJECTS:troupe_stage_scripted> $<TARGET_OBJECTS:troupe_page>)
 set_target_properties(troupe_stage_library PROPERTIES OUTPUT_NAME troupe_stage EXPORT_NAME stage LINKER_LANGUAGE CXX
                                                       ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/package)
 target_link_libraries(troupe_stage_library INTERFACE troupe_library)

@@ -1,7 +1,8 @@
 # Floor 4: the production actors on a virtual clock.
 file(GLOB sources CONFIGURE_DEPENDS *.cpp */*.cpp)
 file(GLOB reports CONFIGURE_DEPENDS *.cpp report/*.cpp scenario/*.cpp shards/*_story.cpp)
-list(REMOVE_ITEM sources ${reports})
+file(GLOB scripted CONFIGURE_DEPENDS scripted/*.cpp)
+list(REMOVE_ITEM sources ${reports} ${scripted})
 include(page/embed.cmake)
 troupe_embed_page(${CMAKE_CURRENT_BINARY_DIR}/page.cpp)
 add_library(troupe_page STATIC EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/page.cpp)
@@ -18,3 +19,19 @@ target_precompile_headers(troupe_stage_reports REUSE_FROM troupe_actors)
 troupe_unit(troupe_stage_reports reports .)
 troupe_cold(troupe_stage_reports)
 target_sources(troupe_stage PRIVATE $<TARGET_OBJECTS:troupe_stage_reports>)
+
+# Only troupe::stage has the scripted cluster; the program does not need it.
+add_library(troupe_stage_scripted OBJECT EXCLUDE_FROM_ALL ${scripted})
+target_link_libraries(troupe_stage_scripted PRIVATE troupe_actors)
+target_precompile_headers(troupe_stage_scripted REUSE_FROM troupe_actors)
+troupe_unit(troupe_stage_scripted scripted .)
+troupe_cold(troupe_stage_scripted)
+
+# The manual's suite. It needs doctest, but none of the tests' other packages.
+if(PROJECT_IS_TOP_LEVEL OR TROUPE_TESTS)
+  find_package(doctest QUIET)
+  add_executable(failover_test EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/examples/failover_test/failover_test.cpp)
+  target_link_libraries(failover_test PRIVATE troupe_stage_scripted troupe_stage $<TARGET_NAME_IF_EXISTS:doctest::doctest>)
+  target_precompile_headers(failover_test REUSE_FROM troupe_actors)
+  troupe_cold(failover_test)
+endif()

@@ -1,4 +1,5 @@
 include(doctest)
+include(suites.cmake)
 add_compile_definitions(DOCTEST_CONFIG_SUPER_FAST_ASSERTS)
 
 # These name their helpers like other files of their suites.
@@ -10,7 +11,7 @@ set_source_files_properties(
   stories/client_slow_parts.cpp stories/overload_in_flight.cpp stories/slow_parts.cpp stories/stage_ledger.cpp
   app/store/prefetch_tests.cpp clients/event_loop_tests.cpp cores/spare_followers_test.cpp hosts/tls_test.cpp embedding/tls_test.cpp
   cores/members_test.cpp embedding/members_test.cpp stories/partitions.cpp stories/swarm.cpp
-  sharded/stored_level.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  embedding/durable_peer_test.cpp sharded/stored_level.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The start of every test program, and what nearly every test includes, parsed once.
 add_library(troupe_tests_main OBJECT support/main.cpp)
@@ -30,6 +31,7 @@ function(troupe_tests name)
   endif()
   add_executable(${name}_tests $<TARGET_OBJECTS:troupe_tests_main> ${sources})
   target_link_libraries(${name}_tests PRIVATE doctest::doctest ${arg_LINK})
+  troupe_suite_needs(${name} ${name}_tests)
   if(arg_CAF)
     target_precompile_headers(${name}_tests REUSE_FROM troupe_actors)
   else()
@@ -95,7 +97,7 @@ endif()
 troupe_tests(loop CAF LINK troupe_actors)
 troupe_tests(links CAF LINK troupe_actors)
 troupe_tests(peer LINK troupe_cores)
-troupe_tests(embedding CAF LINK troupe_actors troupe_app_cli CAF::io) # The program's parts make certificates.
+troupe_tests(embedding CAF LINK troupe_app_reporting troupe_app_cli CAF::io) # The program's parts make certificates.
 troupe_tests(library CAF LINK troupe_stage troupe_app_reporting troupe_client CAF::io)
 target_sources(library_tests PRIVATE embedding/world.cpp support/seeds.cpp)
 add_test(NAME "Misuse of a replicated actor fails to compile, with a message that names the mistake"
@@ -130,6 +132,8 @@ if(TARGET troupe_stage)
   target_link_libraries(troupe_story_support PUBLIC troupe_stage doctest::doctest)
   target_precompile_headers(troupe_story_support REUSE_FROM troupe_actors)
   troupe_cold(troupe_story_support)
+  troupe_tests(scripted CAF LINK troupe_stage_scripted troupe_stage)
+  set_target_properties(failover_test PROPERTIES EXCLUDE_FROM_ALL OFF) # The suite `manual` runs it.
   troupe_tests(shards CAF LINK troupe_story_support)
   troupe_tests(stories CAF LINK troupe_story_support)
   # What an operator is promised of copied disks is held against what happened.

@@ -14,6 +14,18 @@ side_by_side=$((4 * cores > 16 ? 16 : 4 * cores)) # Tests of real nodes mostly w
 virtual_time() { run release "$cores" -LE "^($with_sockets|$only_deeper)\$"; }
 real_processes() { run release "$side_by_side" -L "^($with_sockets)\$"; }
 
+# build_suites [REGEX]: builds what the matching suites need (tests/suites.cmake), or else everything.
+build_suites() {
+  local names chosen=()
+  if [ -n "${1-}" ]; then
+    cmake --preset release >/dev/null || fail "the configuration" || return
+    names=$(ninja -C build/release -t targets all | sed -n 's/^suite_\([a-z_]*\):.*/\1/p')
+    mapfile -t chosen < <(grep -E -- "$1" <<<"$names")
+    [ ${#chosen[@]} != 0 ] || fail "no suite matches '$1' (there are ${names//$'\n'/, })" || return
+  fi
+  build release "${chosen[@]/#/suite_}"
+}
+
 deeper_checks() {
   cat <<'END'
 redis-7.2    replies and events at the newest feature level are those of Redis 7.2; CI runs it for every commit
@@ -24,6 +36,7 @@ seeds        all seeds and sizes of the tests that script/test samples, in virtu
 cycles       the same with real processes: all their kills, stalls and moves
 installed    the examples, against the installed and the embedded library
 released     the examples of earlier releases, against today's library
+course       script/labs, which has a build of its own
 package      the Debian packages
 upgrade-0.2  a cluster of that release upgrades node by node, and goes back
 upgrade-0.3  the same, also with shards and TLS
@@ -34,8 +47,6 @@ tsan         data that threads share, under the thread sanitizer
 fuzz-corpus  each committed input through its fuzz target, under the sanitizers
 END
 }
-
-build_installable() { build release troupe troupe_library troupe_stage_library troupe_http_library; }
 
 # Debian has only Redis 7.0, whose results are those of the feature levels below 4.
 compare_with_redis_7_2() {
@@ -60,8 +71,9 @@ run_check() {
     asan-store) build asan app_tests lua_tests redis_tests && run asan "$cores" -L '^(app|lua|redis)$' ;;
     seeds) build release && FULL_TESTS=1 run release "$cores" -L "^($(sampling_suites)full)\$" -LE "^($with_server)\$" ;;
     cycles) build release && FULL_TESTS=1 run release "$side_by_side" -L "^($(sampling_suites)full)\$" -L "^($with_server)\$" ;;
-    installed) build_installable && run release "$(script/build --jobs)" -L '^installed$' ;;
-    released) build_installable && run release "$(script/build --jobs)" -L '^released$' -E 'upgrades|the program of' ;;
+    installed) build release suite_installed && run release "$(script/build --jobs)" -L '^installed$' ;;
+    released) build release suite_installed && run release "$(script/build --jobs)" -L '^released$' -E 'upgrades|the program of' ;;
+    course) as_test script/labs ;;
     package) build package && as_test bash "$PWD/tests/installed/package.sh" "$PWD"/build/package{,/trial} g++ -Og ;;
     upgrade-*) build release process_tests && run release "$cores" -R "^released: .* of ${1#*-} upgrades" ;;
     epoll) build release && TROUPE_IO=epoll real_processes ;;

@@ -120,23 +120,14 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
 
 // As `running_node` does. A start that fails leaves no actor behind.
 void stage_node::make_sharded(peer_parts root, const membership& known, const level_parts& levels, life& made) {
-  auto& system = parts_.runtime.system();
   const auto& own = *parts_.shards;
   since_ = known.members.at(parts_.self).since;
   made.links_of_shards = root.others;
   try {
     parts_.runtime.spawn_for(parts_.self, [&] {
-      made.shards.emplace(system,
-                          sharding::shard_node_parts{{parts_.self, since_},
-                                                     own.disk->boot(),
-                                                     own.setup(),
-                                                     root.options,
-                                                     root.where,
-                                                     root.on_fatal,
-                                                     own.wrap_host});
-      root.machine = own.wrap_root(made.shards->root_machine(std::move(root.machine)));
-      made.actors = make_peer(system, std::move(root), known, levels);
-      made.shards->attach(made.actors.peer, own.disk->replicas());
+      sharding::shard_node_parts its{
+          {parts_.self, since_}, own.disk->boot(), own.setup(), root.options, root.where, root.on_fatal, own.wrap_host};
+      made.actors = own.spawn(made.shards, std::move(its), std::move(root), known, levels);
     });
   } catch (...) {
     parts_.network.remove(parts_.self);

@@ -24,8 +24,11 @@ struct stage_shard_parts {
   std::function<sharding::setup()> setup;
   /// Returns the model of a replica's log, which is being opened or created.
   std::function<std::shared_ptr<durable_model>(group_id, bool is_new)> model_of;
-  /// Each returns the state machine that takes the place of a group's own.
-  std::function<std::shared_ptr<state_machine>(const std::shared_ptr<state_machine>&)> wrap_root;
+  /// Spawns the shard actor into `shards`, and returns group 0's actors. So the labs link a node without any of that.
+  std::function<peer_troupe(std::optional<sharding::shard_node>& shards, sharding::shard_node_parts, peer_parts root,
+                            const membership&, const level_parts&)>
+      spawn;
+  /// Returns the state machine that takes the place of a data group's own.
   std::function<std::shared_ptr<state_machine>(group_id, const std::shared_ptr<sharding::host>&)> wrap_host;
 };
 

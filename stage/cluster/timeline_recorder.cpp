@@ -1,7 +1,10 @@
 #include "stage/cluster/timeline_recorder.hpp"
 
+#include "stage/checkers/safety_checker.hpp"
 #include "stage/cluster/trace_fields.hpp"
-#include "stage/cluster/world.hpp"
+#include "stage/engine/trace_log.hpp"
+#include "stage/network/packet_network.hpp"
+#include "stage/scenario/fault.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -37,41 +40,42 @@ void read_terms(node_frame& frame, const durable_model& disk) {
 
 } // namespace
 
-timeline_recorder::timeline_recorder(stage_world& world) : world_{world}, nodes_(world.nodes()) {
-  world_.trace().before_event = world_.runtime().before_time_passes = [this] { sample(); };
+timeline_recorder::timeline_recorder(const timeline_source& run) : run_{run}, nodes_(run.nodes) {
+  run_.trace.before_event = run_.runtime.before_time_passes = [this] { sample(); };
 }
 
 timeline_recorder::~timeline_recorder() {
-  world_.trace().before_event = world_.runtime().before_time_passes = nullptr;
+  run_.trace.before_event = run_.runtime.before_time_passes = nullptr;
 }
 
-timeline timeline_recorder::finish() {
+const timeline& timeline_recorder::changes() {
   sample();
-  return std::move(changes_);
+  return changes_;
 }
 
 void timeline_recorder::sample() {
-  const auto& events = world_.trace().events();
+  const auto& events = run_.trace.events();
   for (; events_read_ < events.size(); ++events_read_)
     if (const auto& event = events[events_read_]; event.node != nobody && event.node.value() <= nodes_.size())
       follow_event(nodes_[event.node.value() - 1], event);
-  const timeline::moment when{world_.runtime().now() - world_.runtime().started_at(), events.size()};
+  const timeline::moment when{run_.runtime.now() - run_.runtime.started_at(), events.size()};
   for (std::size_t i = 0; i < nodes_.size(); ++i) {
     const peer_id id{i + 1};
     auto& node = nodes_[i];
-    read_disk(node, world_.disk(id));
+    read_disk(node, *run_.checker.disk_of(id));
     node.now.cut_from.clear();
     for (std::uint64_t other = 1; other <= nodes_.size(); ++other)
-      if (world_.network().is_cut(peer_id{other}, id))
+      if (run_.network.is_cut(peer_id{other}, id))
         node.now.cut_from.emplace_back(other);
     if (node.now != node.recorded)
       changes_.nodes.push_back({when, id, node.recorded = node.now});
   }
-  sample_faults(when);
+  if (run_.faults != nullptr)
+    sample_faults(when);
 }
 
 void timeline_recorder::sample_faults(timeline::moment when) {
-  const auto& present = world_.faults().present();
+  const auto& present = *run_.faults;
   if (std::equal(present.begin(), present.end(), faults_.begin(), faults_.end(),
                  [](const auto& each, std::uint64_t number) { return each.first == number; }))
     return;

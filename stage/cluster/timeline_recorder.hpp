@@ -7,25 +7,40 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <vector>
 
 namespace troupe {
 
 class durable_model;
-class stage_world;
+class packet_network;
+class safety_checker;
+class stage_runtime;
+class trace_log;
+struct fault;
 
-/// Samples a world before each event, and before time passes. Logs come from the disks; roles and commit indices come
+/// The parts of a run that a timeline shows.
+struct timeline_source {
+  stage_runtime& runtime;
+  trace_log& trace; ///< It must keep its events.
+  const packet_network& network;
+  safety_checker& checker; ///< It has the disks.
+  std::size_t nodes = 0;
+  const std::map<std::uint64_t, fault>* faults = nullptr; ///< Those in effect, if the run has a plan.
+};
+
+/// Samples a run before each event, and before time passes. Logs come from the disks; roles and commit indices come
 /// from what nodes log and send. A request to a peer would change the run, so the recorder sends none.
 class timeline_recorder {
 public:
-  /// The world must keep its events, and outlive the recorder.
-  explicit timeline_recorder(stage_world& world);
+  /// The parts must outlive the recorder.
+  explicit timeline_recorder(const timeline_source& run);
   ~timeline_recorder();
   timeline_recorder(const timeline_recorder&) = delete;
   timeline_recorder& operator=(const timeline_recorder&) = delete;
 
-  /// Samples once more, and returns all changes.
-  [[nodiscard]] timeline finish();
+  /// Samples once more, and returns all changes so far.
+  [[nodiscard]] const timeline& changes();
 
 private:
   struct watched_node {
@@ -42,7 +57,7 @@ private:
   static void follow_log_line(node_frame& frame, const trace_event& event);
   static void read_disk(watched_node& node, const durable_model& disk);
 
-  stage_world& world_;
+  timeline_source run_;
   std::vector<watched_node> nodes_;
   std::vector<std::uint64_t> faults_; ///< The numbers of those in effect.
   std::size_t events_read_ = 0;

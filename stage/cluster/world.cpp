@@ -472,7 +472,8 @@ run_result play(std::uint64_t seed, const world_options& options, const workload
   std::optional<timeline_recorder> recorder;
   if (options.tells) {
     listener.emplace([&](std::string_view line) { world.overhear(line); });
-    recorder.emplace(world);
+    recorder.emplace(timeline_source{world.runtime(), world.trace(), world.network(), world.checker(), world.nodes(),
+                                     &world.faults().present()});
   }
   try {
     story(world);
@@ -492,7 +493,7 @@ run_result play(std::uint64_t seed, const world_options& options, const workload
   if (options.tells) {
     result.details = world.runtime().judge().details();
     result.standings = world.standings();
-    result.changes = recorder->finish();
+    result.changes = recorder->changes();
   }
   result.hash = world.trace().hash();
   result.events = world.trace().take();

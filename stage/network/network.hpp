@@ -40,6 +40,7 @@ public:
 
   /// Opens or cuts the way from one peer to another. A reply travels on the way of its request.
   void enable(peer_id from, peer_id to, bool open);
+  void cut(peer_id from, peer_id to, bool is_cut) { enable(from, to, !is_cut); }
   void set_reliable(bool reliable) { reliable_ = reliable; }
   void set_long_reordering(bool reordering) { long_reordering_ = reordering; }
 

@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <utility>
+#include <vector>
 
 namespace troupe {
 
@@ -55,6 +56,15 @@ public:
   }
   void visit_parts(machine_visitor& by) override { by.visit(*inner_); }
   [[nodiscard]] state_size measure_state() const override { return inner_->measure_state(); }
+  std::optional<state_checkpoint> stored_checkpoint() override { return inner_->stored_checkpoint(); }
+  void store_checkpoint(const state_checkpoint& at, bool must_sync) override {
+    inner_->store_checkpoint(at, must_sync);
+  }
+  [[nodiscard]] program_version highest_program_version() const override { return inner_->highest_program_version(); }
+  void switch_program_version(const command& at) override { inner_->switch_program_version(at); }
+  [[nodiscard]] std::vector<std::uint64_t> saved_layout(program_version version) const override {
+    return inner_->saved_layout(version);
+  }
 
 private:
   std::shared_ptr<state_machine> inner_;

@@ -50,9 +50,17 @@ shard_watch::shard_watch(stage_world& world) : world_{world}, ledger_{world.runt
 // -- nodes -----------------------------------------------------------------------------------------------------------
 
 stage_shard_parts shard_watch::parts_of(peer_id id) {
+  const auto spawn = [this, id](std::optional<sharding::shard_node>& shards, sharding::shard_node_parts parts,
+                                peer_parts root, const membership& known, const level_parts& levels) {
+    auto& system = world_.runtime().system();
+    shards.emplace(system, std::move(parts));
+    root.machine = observe_root(id, shards->root_machine(std::move(root.machine)));
+    auto actors = make_peer(system, std::move(root), known, levels);
+    shards->attach(actors.peer, world_.files(id).replicas());
+    return actors;
+  };
   return {&world_.files(id), [this, id] { return setup_at(id); },
-          [this, id](group_id group, bool is_new) { return open_replica(id, group, is_new); },
-          [this, id](const auto& root) { return observe_root(id, root); },
+          [this, id](group_id group, bool is_new) { return open_replica(id, group, is_new); }, spawn,
           [this, id](group_id group, const auto& host) { return observe_host(id, group, host); }};
 }
 

@@ -30,8 +30,15 @@ troupe_example_builds(counter)
 troupe_example_builds(bank)
 troupe_example_builds(client)
 troupe_example_builds(replicated_counter)
+troupe_example_builds(raft_peer)
 troupe_example_builds(locks)
 troupe_example_builds(sqlite)
+troupe_example_builds(failover_test)
+
+add_test(NAME "installed: the manual's doctest suite passes"
+         COMMAND ${CMAKE_COMMAND} -E env ${CMAKE_CURRENT_BINARY_DIR}/failover_test/failover_test)
+set_tests_properties("installed: the manual's doctest suite passes"
+                     PROPERTIES FIXTURES_REQUIRED failover_test_program TIMEOUT 300 LABELS installed)
 
 add_test(NAME "installed: the client example counts in a demo cluster"
          COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/visits_counts.sh ${installed_prefix}/bin/troupe

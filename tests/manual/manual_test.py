@@ -6,6 +6,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import textwrap
 import unittest
 from http.client import HTTPConnection
 from pathlib import Path
@@ -122,6 +123,20 @@ class References(Case):
         quoted, = blocks("docs/start/first-actor.md", "cpp")
         self.assertIn(quoted, (TOP / "examples/replicated_counter/counter.cpp").read_text())
 
+    def test_the_first_test_is_the_example(self) -> None:
+        self.assertEqual(blocks("docs/start/first-test.md", "cpp")[0],
+                         (TOP / "examples/failover_test/failover_test.cpp").read_text())
+
+    def test_the_readme_and_the_first_peer_quote_the_compiled_example(self) -> None:
+        source = (TOP / "examples/raft_peer/peer.cpp").read_text()
+        self.assertLess(len(source.splitlines()), 60)
+        for page in ("README.md", "docs/start/first-peer.md"):
+            with self.subTest(page):
+                quoted = blocks(page, "cpp")[0]
+                self.assertIn(textwrap.indent(quoted, "  "), source)
+                for word in ("Make", "Start", "ApplyMsg"):
+                    self.assertIn(f"// {word}", quoted)
+
     def test_the_maps_of_the_code_name_members_that_exist(self) -> None:
         sources = [path.read_text() for folder in ("actors", "app", "include", "persistence")
                    for path in (TOP / folder).rglob("*.hpp")]
@@ -129,6 +144,14 @@ class References(Case):
             for owner, member in set(re.findall(r"`(\w+)::(\w+)`", (TOP / "docs/internals" / page).read_text())):
                 homes = (text for text in sources if member in text and re.search(rf"{owner}\b[^;()\n]*{{", text))
                 self.assertTrue(any(re.search(rf"\b{member}\b", text) for text in homes), f"{page}: {owner}::{member}")
+
+    def test_the_classic_mistakes_link_files_that_have_that_code_or_test(self) -> None:
+        page = (TOP / "docs/internals/classic-mistakes.md").read_text()
+        links = re.findall(r"\[`?([\w:]+)`?\]\(\.\./\.\./(\S+\.cpp)\)", page)
+        self.assertEqual(len(links), page.count(".cpp)"))
+        for name, path in links:
+            wanted = rf"(TEST_CASE|SCENARIO)\(.*\b{name}\b" if path.startswith("tests/") else rf"\b{name}\("
+            self.assertTrue(re.search(wanted, (TOP / path).read_text()), f"{path} lacks {name}")
 
 
 if __name__ == "__main__":

@@ -16,6 +16,7 @@ enable_testing()
 foreach(label cores loop process installed full)
   add_test(NAME ${label} COMMAND test ! -e ${PROJECT_SOURCE_DIR}/broken-${label})
   set_tests_properties(${label} PROPERTIES LABELS ${label})
+  add_custom_target(suite_${label} ALL touch built-${label})
 endforeach()
 """
 
@@ -66,6 +67,34 @@ class Scripts(unittest.TestCase):
         self.require_count(self.call("script/test", "one"), "1 passed, 0 failed")
         self.require_count(self.call("script/test", "--all", code=1), "6 passed, 1 failed")
         self.assertIn("no check 'three'", self.call("script/test", "one", "three", code=2))
+
+    def test_a_suite_builds_only_what_it_needs(self):
+        def built():
+            return {path.name.removeprefix("built-") for path in self.tree.glob("build/release/built-*")}
+        self.assertIn("no suite matches 'lop' (there are ", self.call("script/test", "-L", "lop", code=1))
+        self.require_count(self.call("script/test", "-L", "loop"), "1 passed, 0 failed")
+        self.assertEqual(built(), {"loop"})
+        self.require_count(self.call("script/test", "--label-regex", "^(cores|full)$"), "2 passed, 0 failed")
+        self.assertEqual(built(), {"loop", "cores", "full"})
+        self.call("script/test", "-LE", "loop")
+        self.assertEqual(len(built()), 5)
+
+    def test_labs_refuses_a_typo_before_it_installs(self):
+        self.write("broken-setup")
+        self.write("tests/stories/course_2a.cpp", 'TEST_CASE("2A-1: one")')
+        for typo in "2E", "2A-2", "2", "--all":
+            self.assertIn("no part or test", self.call("script/labs", typo, code=2))
+        self.assertIn("the seed must", self.call("script/labs", "2A", code=2, TROUPE_SEED="0"))
+        self.assertIn("minutes", self.call("script/labs", "2a", "2A-1", code=1))
+
+    def test_labs_goes_on_after_a_failure_and_reports_it(self):
+        self.write("tests/stories/course_2a.cpp", 'TEST_CASE("2A-1: one")')
+        self.write("script/build", "#!/bin/sh\n")
+        self.write("build/labs/bin/course_tests", "#!/bin/sh\ncase $1 in --list*) echo 2A-2: two; echo 2A-1: one ;;\n"
+                   "*2A-1*) echo no leader; exit 1 ;; *) echo passed: 9 bytes ;; esac\n")
+        (self.tree / "build/labs/bin/course_tests").chmod(0o755)
+        self.assertIn("2A-1  FAILED: one\nno leader\n2A-2  passed: 9 bytes  two\nlabs: passed 1 of 2",
+                      self.call("script/labs", "2A", code=1))
 
     def test_ci_counts_each_kind_of_failure_once(self):
         self.set_checks(fails="as_test false", crashes="kill -KILL $$", passes="as_test true")

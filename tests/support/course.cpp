@@ -16,16 +16,6 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::seconds;
 
-/// Small, so that stories cross the borders of segments.
-constexpr std::size_t segment_bytes = 64 << 10;
-
-std::vector<peer_id> first_ids(int servers) {
-  std::vector<peer_id> ids;
-  for (int i = 0; i < servers; ++i)
-    ids.emplace_back(static_cast<std::uint64_t>(i) + 1);
-  return ids;
-}
-
 shared_bytes bytes_of(const std::string& command) {
   return shared_bytes{command};
 }
@@ -55,24 +45,21 @@ std::optional<commands> decode(std::string_view state) {
 } // namespace
 
 course::course(std::uint64_t seed, course_options options)
-    : options_{std::move(options)}, chance_{seed * 1000003 + static_cast<std::uint64_t>(options_.servers)},
-      runtime_{chance_.roll()}, network_{runtime_, chance_.fork()}, checker_{runtime_.judge(),
-                                                                             first_ids(options_.servers)},
-      connected_(static_cast<std::size_t>(options_.servers), 0), delivered_(static_cast<std::size_t>(options_.servers)),
+    : scripted_group{seed, options.servers}, options_{std::move(options)},
+      delivered_(static_cast<std::size_t>(options_.servers)),
       last_of_life_(static_cast<std::size_t>(options_.servers), 0) {
   log_by_virtual_time(runtime_);
   network_.set_reliable(options_.reliable);
-  network_.watch([this](const peer_message& message) { checker_.leaves(message); });
   for (int i = 0; i < options_.servers; ++i) {
-    std::function<std::shared_ptr<state_machine>(std::shared_ptr<state_machine>)> machine;
-    if (options_.machine_of)
-      machine = [this, i](auto delivering) { return options_.machine_of(i, std::move(delivering)); };
-    nodes_.push_back(std::make_unique<stage_node>(stage_node_parts{
-        runtime_, network_, checker_, peer_id{static_cast<std::uint64_t>(i) + 1}, group_id{},
-        configuration::of(first_ids(options_.servers)), options_.peers_of ? options_.peers_of(i) : options_.peers,
-        options_.real_log ? make_log_disk(chance_.roll(), segment_bytes) : make_memory_disk(), options_.latency,
-        chance_.fork(), [this, i](const applied_command& command) { deliver(i, command); },
-        [this, i](const installed_snapshot& snapshot) { install(i, snapshot); }, std::move(machine)}));
+    auto disk = options_.real_log ? make_log_disk(chance_.roll(), segment_bytes) : make_memory_disk();
+    add_node(std::move(disk), [&](stage_node_parts& parts) {
+      parts.options = options_.peers_of ? options_.peers_of(i) : options_.peers;
+      parts.latency = options_.latency;
+      parts.on_command = [this, i](const applied_command& command) { deliver(i, command); };
+      parts.on_snapshot = [this, i](const installed_snapshot& snapshot) { install(i, snapshot); };
+      if (options_.machine_of)
+        parts.machine = [this, i](auto delivering) { return options_.machine_of(i, std::move(delivering)); };
+    });
   }
   if (options_.begin_alone)
     return;
@@ -83,10 +70,7 @@ course::course(std::uint64_t seed, course_options options)
 
 course::~course() {
   // Nobody speaks any more: what a story had watching is gone by now.
-  for (const auto& node : nodes_)
-    if (node->alive())
-      node->crash();
-  runtime_.strike();
+  shut_down();
   forget_virtual_time();
 }
 
@@ -142,30 +126,6 @@ std::size_t course::largest_state_bytes() const {
   return most;
 }
 
-void course::set_connected(int server, bool on) {
-  const auto id = node(server).id();
-  connected_[static_cast<std::size_t>(server)] = on;
-  for (int other = 0; other < servers(); ++other) {
-    if (other == server || (on && !connected(other)))
-      continue;
-    network_.enable(id, node(other).id(), on);
-    network_.enable(node(other).id(), id, on);
-  }
-}
-
-void course::connect(int server) {
-  set_connected(server, true);
-}
-
-void course::disconnect(int server) {
-  set_connected(server, false);
-}
-
-void course::connect_all() {
-  for (int i = 0; i < servers(); ++i)
-    connect(i);
-}
-
 void course::crash(int server) {
   disconnect(server);
   node(server).crash();
@@ -176,10 +136,6 @@ void course::restart(int server) {
     crash(server);
   last_of_life_[static_cast<std::size_t>(server)] = 0;
   node(server).start();
-}
-
-void course::sleep(duration span) {
-  runtime_.run_for(span);
 }
 
 int course::check_one_leader() {

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "stage/network/network.hpp"
-#include "stage/cluster/node.hpp"
+#include "stage/scripted/group.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -54,32 +54,21 @@ struct commitment {
   std::string command;
 };
 
-class course {
+class course : public scripted_group<stage_network> {
 public:
   course(std::uint64_t seed, course_options options);
   course(std::uint64_t seed, int servers) : course{seed, with_servers(servers)} {}
   ~course();
 
-  [[nodiscard]] int servers() const { return static_cast<int>(nodes_.size()); }
-  [[nodiscard]] stage_runtime& runtime() { return runtime_; }
-  [[nodiscard]] stage_network& network() { return network_; }
-  [[nodiscard]] safety_checker& checker() { return checker_; }
-  [[nodiscard]] stage_node& node(int server) { return *nodes_[static_cast<std::size_t>(server)]; }
-  [[nodiscard]] dice& chance() { return chance_; }
   /// A number below `bound`, as the course's tests draw them.
   int random(int bound) { return static_cast<int>(chance_.below(static_cast<std::uint64_t>(bound))); }
   /// A random command.
   std::string random_command();
 
-  void connect(int server);
-  void disconnect(int server);
-  [[nodiscard]] bool connected(int server) const { return connected_[static_cast<std::size_t>(server)]; }
   /// Cuts the server off, then takes its power.
   void crash(int server);
   /// Crashes it if it lives, and starts it from its disk; it is not connected by this.
   void restart(int server);
-  void connect_all();
-  void sleep(duration span);
 
   /// The one leader, by the course's ten rounds.
   int check_one_leader();
@@ -122,16 +111,9 @@ public:
 private:
   void deliver(int server, const applied_command& command);
   void install(int server, const installed_snapshot& snapshot);
-  void set_connected(int server, bool on);
   [[nodiscard]] bool any_beyond(std::uint64_t term);
 
   course_options options_;
-  dice chance_;
-  stage_runtime runtime_;
-  stage_network network_;
-  safety_checker checker_;
-  std::vector<std::unique_ptr<stage_node>> nodes_;
-  std::vector<char> connected_;
   /// Per server: command by index - 1; deliveries of earlier lives stay.
   std::vector<std::vector<std::optional<std::string>>> delivered_;
   std::vector<std::uint64_t> last_of_life_;

@@ -1,0 +1,105 @@
+/// \file
+/// One Raft group that a test directs step by step. The labs' harness and `scripted_cluster` both stand on it.
+#pragma once
+
+#include "stage/cluster/node.hpp"
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <set>
+#include <utility>
+#include <vector>
+
+namespace troupe {
+
+/// Joins runtime, network, safety checker and nodes. Server i is peer i + 1.
+/// `Network` is a `switchboard` with `cut`: the course's network of calls, or that of packets.
+template <class Network>
+class scripted_group {
+public:
+  scripted_group(const scripted_group&) = delete;
+  scripted_group& operator=(const scripted_group&) = delete;
+
+  [[nodiscard]] int servers() const { return static_cast<int>(ids_.size()); }
+  [[nodiscard]] const std::vector<peer_id>& ids() const { return ids_; }
+  [[nodiscard]] stage_runtime& runtime() { return runtime_; }
+  [[nodiscard]] Network& network() { return network_; }
+  [[nodiscard]] safety_checker& checker() { return checker_; }
+  [[nodiscard]] stage_node& node(int server) { return *nodes_[static_cast<std::size_t>(server)]; }
+  [[nodiscard]] dice& chance() { return chance_; }
+
+  /// Lets a server reach the other connected ones.
+  void connect(int server) {
+    connected_.insert(server);
+    update_links(server);
+  }
+  /// Cuts a server off, in both directions.
+  void disconnect(int server) {
+    connected_.erase(server);
+    update_links(server);
+  }
+  void connect_all() {
+    for (int i = 0; i < servers(); ++i)
+      connect(i);
+  }
+  [[nodiscard]] bool connected(int server) const { return connected_.contains(server); }
+  /// Advances virtual time.
+  void sleep(duration span) { runtime_.run_for(span); }
+
+protected:
+  /// Small, so that tests cross the borders of segments.
+  static constexpr std::size_t segment_bytes = 64 << 10;
+
+  scripted_group(std::uint64_t seed, int servers)
+      : ids_{ids_up_to(servers)}, chance_{seed * 1000003 + static_cast<std::uint64_t>(servers)} {
+    network_.watch([this](const peer_message& message) { checker_.leaves(message); });
+  }
+  ~scripted_group() = default;
+
+  /// Adds the next server, which does not run yet. `complete` fills in its options and observers.
+  void add_node(std::unique_ptr<node_disk> disk, const auto& complete) {
+    stage_node_parts parts{
+        runtime_,       network_,        checker_,       ids_.at(nodes_.size()), group_id{}, configuration::of(ids_),
+        peer_options{}, std::move(disk), sync_latency{}, chance_.fork(),         nullptr};
+    complete(parts);
+    nodes_.push_back(std::make_unique<stage_node>(std::move(parts)));
+  }
+
+  /// Ends all actors. The derived destructor calls it, while the observers still exist.
+  void shut_down() {
+    for (const auto& each : nodes_)
+      if (each->alive())
+        each->crash();
+    runtime_.strike();
+  }
+
+  std::vector<peer_id> ids_;
+  dice chance_;
+  stage_runtime runtime_{chance_.roll()};
+  Network network_{runtime_, chance_.fork()};
+  safety_checker checker_{runtime_.judge(), ids_};
+  std::vector<std::unique_ptr<stage_node>> nodes_;
+
+private:
+  static std::vector<peer_id> ids_up_to(int last) {
+    std::vector<peer_id> all;
+    for (int id = 1; id <= last; ++id)
+      all.emplace_back(static_cast<std::uint64_t>(id));
+    return all;
+  }
+
+  void update_links(int server) {
+    const bool is_cut = !connected(server);
+    for (int other = 0; other < servers(); ++other) {
+      if (other == server || (!is_cut && !connected(other)))
+        continue;
+      network_.cut(node(server).id(), node(other).id(), is_cut);
+      network_.cut(node(other).id(), node(server).id(), is_cut);
+    }
+  }
+
+  std::set<int> connected_;
+};
+
+} // namespace troupe

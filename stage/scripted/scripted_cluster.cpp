@@ -1,0 +1,223 @@
+// The calls of troupe/scripted_cluster.hpp.
+#include "troupe/scripted_cluster.hpp"
+
+#include "messages/program_version.hpp"
+#include "messages/text.hpp"
+#include "stage/report/transcript.hpp"
+#include "stage/scripted/hosts.hpp"
+#include "troupe/assert.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <cstring>
+#include <fstream>
+#include <optional>
+
+namespace troupe {
+
+namespace {
+
+void require_argument(bool holds, const std::string& otherwise) {
+  if (!holds)
+    throw std::invalid_argument{"scripted_cluster: " + otherwise};
+}
+
+const scripted_options& validated(const scripted_options& given) {
+  require_argument(given.peers >= 1 && given.peers <= 9, "`peers` must be from 1 to 9");
+  const auto mistake = misfit(given.options);
+  require_argument(mistake.empty(), mistake);
+  if (on_failed_assertion != nullptr)
+    throw std::logic_error{"scripted_cluster: another simulated cluster exists. Destroy it first"};
+  return given;
+}
+
+} // namespace
+
+/// Waits for the hosts, and reports their failures.
+class scripted_cluster::impl : public scripted_hosts {
+public:
+  impl(factory make, const scripted_options& given)
+      : scripted_hosts{std::move(make), validated(given)}, options_{given} {
+    run([&] {
+      for (const auto id : ids())
+        start(id);
+      if (!poll(100, [&] { return is_ready(); }))
+        throw story_failed{"the peers have no leader after 100 election timeouts. Raise these timeouts"};
+    });
+  }
+
+  /// Calls `act`, and handles all messages that wait. Turns a checker's verdict into a `cluster_failure`.
+  void run(const std::function<void()>& act) try {
+    runtime().judge().demand();
+    act();
+    runtime().settle();
+    runtime().judge().demand();
+  } catch (const story_failed& failure) {
+    if (!std::exchange(has_failed_, true))
+      recorder().note(trace_event::kind::breaks, runtime().player(), failure.what());
+    auto words = report() + ": " + failure.what();
+    for (const auto& line : runtime().judge().details())
+      words += '\n' + line;
+    throw cluster_failure{words};
+  }
+
+  peer_id leader() {
+    std::pair<term_number, peer_id> highest;
+    for (int i = 0; i < servers(); ++i)
+      if (const auto state = node(i).state(); state && state->is_leader && connected(i))
+        highest = std::max(highest, {state->term, state->id});
+    return highest.second;
+  }
+
+  outcome execute(operation what, std::string content, peer_id at) {
+    outcome result{refusal::no_leader, {}};
+    run([&] {
+      if (at != nobody || poll(10, [&] { return (at = leader()) != nobody; }))
+        result = node_of(at).alive() ? call_port(what, std::move(content), at) : outcome{refusal::stopped, {}};
+    });
+    return result;
+  }
+
+  std::string report() {
+    auto line = "seed " + std::to_string(options_.seed) + " at " + std::to_string(runtime().milliseconds()) + " ms";
+    const auto& path = options_.diagram_file;
+    if (path.empty())
+      return line;
+    const auto page = recorder().diagram(line);
+    if (std::ofstream file{path, std::ios::binary}; file << page << std::flush)
+      return line + " (diagram: " + path + ')';
+    return line + " (cannot write " + path + ": " + std::strerror(errno) + ')';
+  }
+
+private:
+  /// Advances time until `holds`, for so many election timeouts at most.
+  bool poll(int timeouts, const std::function<bool()>& holds) {
+    constexpr int polls_per_timeout = 100;
+    for (int left = timeouts * polls_per_timeout; !holds(); --left) {
+      if (left == 0)
+        return false;
+      sleep(options_.options.times.election_timeout_max / polls_per_timeout);
+    }
+    return true;
+  }
+
+  bool is_ready() {
+    const auto first = leader();
+    return first != nobody && std::ranges::all_of(ids(), [&](peer_id id) {
+             const auto state = node_of(id).state();
+             return !state || (state->leader == first && state->level == level_in(running(id).level));
+           });
+  }
+
+  outcome call_port(operation what, std::string content, peer_id at) {
+    const auto note = [&, number = ++operations_](trace_event::kind kind, const std::string& words) {
+      auto& event = recorder().note(kind, at, one_line(words));
+      event.message = event.operation = number;
+    };
+    note(trace_event::kind::asks, content);
+    const auto result = std::make_shared<std::optional<outcome>>();
+    const auto keep = [result](outcome how) { *result = std::move(how); };
+    caf::send_as(running(at).client, running(at).port,
+                 call{what, std::move(content), std::make_shared<awaited_outcome>(keep)});
+    const auto deadline = runtime().now() + 2 * options_.options.client_deadline + std::chrono::minutes{1};
+    if (!runtime().run_until(deadline, [&] { return result->has_value(); }))
+      throw story_failed{"an operation at peer " + text(at) + " has no outcome, long after its deadline"};
+    const auto& how = **result;
+    note(trace_event::kind::tells, how.refused ? std::string{in_words(*how.refused)} : how.answer);
+    return how;
+  }
+
+  scripted_options options_;
+  std::uint64_t operations_ = 0;
+  bool has_failed_ = false;
+};
+
+scripted_cluster::scripted_cluster(machine_factory factory, const scripted_options& options)
+    : impl_{std::make_unique<impl>(std::move(factory), options)} {}
+
+scripted_cluster::scripted_cluster(service_factory factory, const scripted_options& options)
+    : impl_{std::make_unique<impl>(std::move(factory), options)} {}
+
+scripted_cluster::~scripted_cluster() = default;
+
+outcome scripted_cluster::submit(std::string command, peer_id at) {
+  return impl_->execute(operation::command, std::move(command), at);
+}
+
+outcome scripted_cluster::read(std::string query, peer_id at) {
+  require_argument(!impl_->has_services(), "a service answers no reads. Let it write to a variable of your test");
+  return impl_->execute(operation::query, std::move(query), at);
+}
+
+start_reply scripted_cluster::start(std::string command, peer_id at) {
+  start_reply reply{{}, {}, false, refusal::stopped};
+  impl_->run([&] { reply = impl_->node_of(at).begin_agreement(shared_bytes{std::move(command)}).value_or(reply); });
+  return reply;
+}
+
+void scripted_cluster::disconnect(peer_id id) {
+  impl_->run([&] { impl_->disconnect(impl_->server_of(id)); });
+  impl_->recorder().note_fault(id, "is disconnected", true);
+}
+
+void scripted_cluster::reconnect(peer_id id) {
+  impl_->run([&] { impl_->connect(impl_->server_of(id)); });
+  impl_->recorder().note_fault(id, "is reconnected", false);
+}
+
+void scripted_cluster::crash(peer_id id) {
+  impl_->run([&] { impl_->crash(id); });
+}
+
+void scripted_cluster::restart(peer_id id) {
+  crash(id);
+  impl_->run([&] { impl_->start(id); });
+}
+
+void scripted_cluster::lose_messages(unsigned percent) {
+  require_argument(percent <= 100, "lose_messages takes a percentage from 0 to 100");
+  impl_->run([&] { impl_->network().set_quality({.loss_percent = percent}); });
+  impl_->recorder().note_fault(nobody, std::to_string(percent) + " % of messages are lost", percent > 0);
+}
+
+void scripted_cluster::advance(duration span) {
+  require_argument(span >= duration::zero(), "time cannot go back");
+  impl_->run([&] { impl_->sleep(span); });
+}
+
+std::vector<peer_id> scripted_cluster::peers() const {
+  return impl_->ids();
+}
+
+peer_id scripted_cluster::leader() {
+  peer_id found;
+  impl_->run([&] { found = impl_->leader(); });
+  return found;
+}
+
+peer_state scripted_cluster::status(peer_id id) {
+  std::optional<peer_state> state;
+  impl_->run([&] { state = impl_->node_of(id).state(); });
+  require_argument(state.has_value(), "peer " + text(id) + " is down. Restart it first");
+  return *std::move(state);
+}
+
+std::vector<std::string> scripted_cluster::applied(peer_id id) {
+  return impl_->commands_up_to(impl_->node_of(id).alive() ? status(id).applied : log_index{});
+}
+
+const state_machine& scripted_cluster::machine(peer_id id) const {
+  require_argument(!impl_->has_services(), "these peers have services, and no state machines");
+  return *impl_->running(id).machine;
+}
+
+std::vector<effect> scripted_cluster::effects() const {
+  return impl_->effects();
+}
+
+std::string scripted_cluster::report() const {
+  return impl_->report();
+}
+
+} // namespace troupe

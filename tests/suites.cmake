@@ -1,0 +1,22 @@
+# The target suite_NAME builds what the tests with the label NAME need. `script/test -L` builds only those targets.
+function(troupe_suite_needs name)
+  if(NOT TARGET suite_${name})
+    add_custom_target(suite_${name})
+  endif()
+  if(ARGN)
+    add_dependencies(suite_${name} ${ARGN})
+  endif()
+endfunction()
+
+# `troupe_tests` adds each doctest program to its suite. These suites have none, or need more.
+foreach(name packaging modes full)
+  troupe_suite_needs(${name} troupe)
+endforeach()
+troupe_suite_needs(migration troupe disk_shim lock_server lock_server_1 lock_client)
+troupe_suite_needs(http troupe disk_shim)
+troupe_suite_needs(browser troupe disk_shim)
+troupe_suite_needs(manual troupe raft_peer replicated_counter failover_test)
+troupe_suite_needs(examples examples_tests)
+troupe_suite_needs(installed troupe troupe_library troupe_stage_library troupe_http_library)
+troupe_suite_needs(released suite_installed process_tests)
+troupe_suite_needs(scripts)
