@@ -8,7 +8,8 @@
 #     include/, messages/ (protocol.hpp apart), persistence/, actors/ and app/, except those whose name is in the list
 #     `actors` of actors/CMakeLists.txt or app/CMakeLists.txt, and the headers in `actor_headers` below.
 #  3. Each folder has a README.md.
-#  4. Only the files in `sharing` below have a lock or an atomic. Tests and examples may, too.
+#  4. Each lock and each atomic is listed below, except those of tests and examples.
+#  5. The folders in `without_locks` have no lock, listed or not.
 cmake_minimum_required(VERSION 3.25)
 
 if(NOT ROOT)
@@ -22,27 +23,47 @@ set(actor_headers actors/placement.hpp actors/answering.hpp actors/members/messa
                   include/troupe/actors.hpp include/troupe/peer.hpp include/troupe/node_port.hpp actors/loop/event_loop.hpp actors/loop/loop_actor.hpp actors/loop/turns.hpp
                   actors/loop/escaped_exception.hpp
                   include/troupe/inspection.hpp include/troupe/tags.hpp include/troupe/replicated_machine.hpp
-                  include/troupe/replicated.hpp include/troupe/handler_context.hpp
+                  include/troupe/replicated.hpp include/troupe/durable_peer.hpp include/troupe/handler_context.hpp include/troupe/scripted_cluster.hpp
                   include/troupe/state_layout.hpp include/troupe/state_version.hpp include/troupe/local_message.hpp)
 
-# Actors exchange messages. These files, named without their extension, share memory between threads instead.
-set(sharing
-    actors/loop/event_loop          # It is how messages reach a loop's thread.
-    actors/loop/stand_in            # It hands a loop to another thread during long work.
-    actors/node                     # Several actors may fail at once, and only the first one reports.
-    actors/running_node             # Likewise.
-    actors/managed_node             # Any thread of an embedding program may stop its node.
-    app/cli/large_buffers           # Any thread allocates.
-    app/cli/node_command            # The last line of the process must not mix with the log's.
-    app/kv/counted                  # The disk worker frees the values of a snapshot's view.
-    app/kv/record                   # Likewise. It also reads them while the applier notes their use.
-    app/node/heap_trimmer           # A statistic of the process.
-    app/store/promised_level        # A shard that is still loading receives no options.
-    include/troupe/evaluation_watch # A running script receives no message.
-    persistence/conformance/bench)  # A store under test may answer from any thread.
-set(sharing_words "std::(atomic|[a-z_]*mutex|condition_variable|[a-z]*_semaphore|latch|barrier|call_once)"
-                  "pthread_(mutex|rwlock|spin|cond)" "__atomic_" "__sync_" "spinlock" "flockfile")
-list(JOIN sharing_words "|" sharing_words)
+# Allows `file` one lock or atomic for each further argument, which is the text that declares it.
+macro(allow file)
+  list(APPEND allowed_${file} ${ARGN})
+endmacro()
+
+# Actors exchange messages. These share memory between threads instead.
+# It is how messages reach a loop's thread, and how actors find their loop.
+allow(actors/loop/event_loop.hpp "std::mutex lock_")
+allow(actors/loop/event_loop.cpp "std::mutex lock")
+# It hands a loop to another thread during long work.
+allow(actors/loop/stand_in.hpp "std::mutex lock_" "std::condition_variable changed_" "std::atomic<bool> is_watching_"
+                               "std::atomic<std::uint64_t> mark_" "std::atomic<std::uint64_t> tickets_")
+# Several actors may fail at once, and only the first one reports.
+allow(actors/node.cpp "said = std::make_shared<std::atomic_flag>")
+allow(actors/running_node.cpp "std::atomic_flag failed" "std::atomic_flag bad_data")
+# Any thread of an embedding program may stop its node.
+allow(actors/managed_node.cpp "std::once_flag stopped")
+# Any thread allocates.
+allow(app/cli/large_buffers.cpp "std::mutex mutex_")
+# The last line of the process must not mix with the log's.
+allow(app/cli/node_command.cpp "flockfile")
+# The disk worker frees the values of a snapshot's view. It also reads them while the applier notes their use.
+allow(app/kv/counted.hpp "std::atomic<std::uint32_t> owners")
+allow(app/kv/record.hpp "std::atomic<std::uint8_t> use_high" "std::atomic<std::uint16_t> use_low")
+# A statistic of the process.
+allow(app/node/heap_trimmer.cpp "std::atomic<std::uint64_t> all_borrowed_bytes")
+# A shard that is still loading receives no options.
+allow(app/store/promised_level.hpp "std::atomic<feature_level> level_")
+# A running script receives no message.
+allow(include/troupe/evaluation_watch.hpp "std::atomic<state> state_" "std::atomic<std::uint64_t> progress_")
+# A store under test may answer from any thread.
+allow(persistence/conformance/bench.hpp "std::atomic<int> calls" "std::atomic<bool> is_here")
+
+set(without_locks "^(actors/(peer|replicator|persister|applier)|messages|include)/")
+string(JOIN "|" lock_words "std::([a-z_]*mutex|condition_variable|[a-z]*_semaphore|latch|barrier|once_flag)"
+                           "pthread_(mutex|rwlock|spin|cond)" "spinlock" "flockfile")
+set(guard_words "std::(lock_guard|[a-z]+_lock|call_once)")
+set(atomic_words "std::atomic|__atomic_|__sync_")
 
 include(${CMAKE_CURRENT_LIST_DIR}/actor_order.cmake)
 
@@ -53,15 +74,21 @@ function(offend text)
   set(offences ${count} PARENT_SCOPE)
 endfunction()
 
-# Sets `result` to the number of the first line of `file` that contains `text`.
-function(line_of file text result)
-  file(READ ${ROOT}/${file} contents)
+# Sets `result` to the number of the first line of `contents` that contains `text`.
+function(line_in contents text result)
   string(FIND "${contents}" "${text}" at)
   string(SUBSTRING "${contents}" 0 ${at} before)
   string(REGEX REPLACE "[^\n]" "" newlines "${before}")
   string(LENGTH "${newlines}" count)
   math(EXPR count "${count} + 1")
   set(${result} ${count} PARENT_SCOPE)
+endfunction()
+
+# Does the same for a file.
+function(line_of file text result)
+  file(READ ${ROOT}/${file} contents)
+  line_in("${contents}" "${text}" number)
+  set(${result} ${number} PARENT_SCOPE)
 endfunction()
 
 # Sets `result` to the floor of a file, or to nothing if it lies on none.
@@ -200,12 +227,26 @@ foreach(file ${tainted})
 endforeach()
 
 foreach(file ${files})
-  string(REGEX REPLACE "\\.[ch]pp$" "" stem "${file}")
+  if(file MATCHES "^(tests|examples)/")
+    continue()
+  endif()
   file(READ ${ROOT}/${file} contents)
-  if(NOT file MATCHES "^(tests|examples)/" AND NOT stem IN_LIST sharing AND contents MATCHES "(${sharing_words})")
-    set(word ${CMAKE_MATCH_1})
-    line_of(${file} "${word}" number)
-    offend("${file}:${number}: ${word}: use messages, or name the file and its reason in cmake/check_layers.cmake")
+  if(file MATCHES "${without_locks}" AND contents MATCHES "${lock_words}|${guard_words}")
+    line_in("${contents}" "${CMAKE_MATCH_0}" number)
+    offend("${file}:${number}: ${CMAKE_MATCH_0}: use messages: this folder may have no lock")
+    continue()
+  endif()
+  foreach(declaration ${allowed_${file}})
+    if(contents MATCHES "^(.*)${declaration}[;{(](.*)$")
+      set(contents "${CMAKE_MATCH_1}${CMAKE_MATCH_2}")
+    else()
+      offend("${file}:1: it no longer has ${declaration}: remove that from cmake/check_layers.cmake")
+    endif()
+  endforeach()
+  string(REGEX REPLACE "${guard_words}<[a-z_:]+>" "" contents "${contents}") # A guard's type declares no lock.
+  if(contents MATCHES "${lock_words}|${atomic_words}")
+    line_in("${contents}" "${CMAKE_MATCH_0}" number)
+    offend("${file}:${number}: ${CMAKE_MATCH_0}: use messages, or list it with its reason in cmake/check_layers.cmake")
   endif()
 endforeach()
 

@@ -126,10 +126,17 @@ struct evaluate_entries {
   bool is_overdue = false;
   std::shared_ptr<evaluation_watch> watch = {};
   bool marks_whole_block = false; ///< Otherwise a mark covers no later request.
+  std::uint64_t number = 0;       ///< Rises with each of these messages.
 };
 
 /// The applier has caught up, and calls `state_machine::evaluate` next.
 struct evaluation_begun {};
+
+/// The state machine has changed the label of its `evaluation_watch`.
+struct evaluation_labelled {
+  std::uint64_t number = 0; ///< Of the `evaluate_entries`.
+  std::string label;
+};
 
 /// What is to enter the log. Empty if the applier has dropped the work.
 struct entries_evaluated {

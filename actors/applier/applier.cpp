@@ -3,6 +3,7 @@
 #include "actors/answering.hpp"
 #include "actors/applier/applier_core.hpp"
 #include "actors/peer/handles.hpp"
+#include "troupe/evaluation_watch.hpp"
 
 #include <type_traits>
 
@@ -37,7 +38,7 @@ public:
     if (service_)
       monitor(service_);
     set_down_handler([this](const caf::down_msg& m) {
-      if (m.reason == caf::exit_reason::unhandled_exception)
+      if (m.reason == caf::exit_reason::unhandled_exception || m.reason == caf::sec::runtime_error)
         return fail("the service has thrown an exception");
       quit(caf::exit_reason::user_shutdown); // Its owner has closed it.
     });
@@ -48,7 +49,10 @@ public:
             frequent(from_peer<answer_queries>()),
             from_peer<load_snapshot>(),
             from_peer<take_state_view>(),
-            from_peer<evaluate_entries>(),
+            [this](evaluate_entries& m) {
+              forward_labels(m);
+              from_peer<evaluate_entries>()(m);
+            },
             [this](state_built& m) { step(std::move(m)); },
             [this](apply_due m) { step(m); },
             [this](view_released m) { step(m); },
@@ -68,6 +72,14 @@ public:
   }
 
 private:
+  // A label cannot wait for the step's output: the step lasts as long as the work that the label describes.
+  void forward_labels(const evaluate_entries& asked) {
+    if (asked.watch)
+      asked.watch->set_label_sender([this, number = asked.number](const std::string& label) {
+        send(peer_, evaluation_labelled{number, label});
+      });
+  }
+
   // The end of a portion is the beginning of the next, so measuring it needs no further read of the clock.
   void step(auto event) {
     auto at = now();

@@ -14,7 +14,7 @@ std::optional<evaluation_report> evaluations::take_report() {
   const auto phase = watch_ && watch_->is_running() ? evaluation_phase::running : evaluation_phase::working;
   auto report = reporter_.step(is_stuck_ ? evaluation_phase::stuck : phase, peer_.now);
   if (report && watch_)
-    report->label = watch_->label();
+    report->label = label_;
   return report;
 }
 
@@ -78,12 +78,19 @@ void evaluations::send(const held_blocks& held, log_index fed, bool is_overdue) 
   if (state.options.has_long_evaluations) {
     watch_ = std::make_shared<evaluation_watch>();
     progress_ = 0;
+    label_.clear();
     reporter_.begin(peer_.now);
   }
-  peer_.emit(evaluate_entries{
-      epoch_, std::move(uncommitted), held.front(), log_position{term_, log.last_index().next()}, *open_time_,
-      state.options.evaluation_limit, state.options.limits.proposal_bytes, held.is_first_resent(),
-      state.options.evaluation_piece_bytes, is_overdue, watch_, held.intents_awaited() >= most_single_intents});
+  peer_.emit(evaluate_entries{epoch_, std::move(uncommitted), held.front(),
+                              log_position{term_, log.last_index().next()}, *open_time_, state.options.evaluation_limit,
+                              state.options.limits.proposal_bytes, held.is_first_resent(),
+                              state.options.evaluation_piece_bytes, is_overdue, watch_,
+                              held.intents_awaited() >= most_single_intents, ++number_});
+}
+
+void evaluations::handle(evaluation_labelled event) {
+  if (event.number == number_)
+    label_ = std::move(event.label);
 }
 
 void evaluations::handle(entries_evaluated result) {

@@ -8,6 +8,7 @@
 
 #include <deque>
 #include <memory>
+#include <string>
 
 namespace troupe {
 
@@ -31,6 +32,7 @@ public:
   /// The applier has the log up to `fed`. Call this at the end of each step, until it returns nothing.
   [[nodiscard]] std::optional<raft_event::evaluated> advance(log_index fed);
   void handle(evaluation_begun) { began_at_ = peer_.now; }
+  void handle(evaluation_labelled event);
   void handle(entries_evaluated result);
   void handle(const kill_evaluation& order);
   /// Returns the report that all nodes are to receive now, if any. Call it at the end of each step, before `advance`.
@@ -51,12 +53,14 @@ private:
   peer_context& peer_;
   std::uint64_t epoch_ = 0;
   term_number term_;                          ///< The term of the last block that was sent.
+  std::uint64_t number_ = 0;                  ///< That block's `evaluate_entries::number`.
   std::optional<std::int64_t> open_time_;     ///< That block's log time, until the applier has answered.
   std::deque<raft_event::evaluated> results_; ///< They wait for room among the uncommitted entries.
   log_index intent_;                          ///< Evaluation waits until this intent record is committed.
   log_index awaited_;                         ///< Evaluation waits until this entry is applied.
   std::shared_ptr<evaluation_watch> watch_;   ///< Of the open block; may be null.
   std::uint64_t progress_ = 0;                ///< As last seen there.
+  std::string label_;                         ///< The open block's newest label.
   std::optional<instant> began_at_;           ///< When the block began, or last showed progress.
   evaluation_reporter reporter_{peer_.state};
   bool is_stuck_ = false;

@@ -64,6 +64,9 @@ public:
   /// Sets the wall clock for the next steps, in microseconds since 1970. It must have been read before `now`.
   void set_wall_time(std::int64_t wall, instant before, instant now) { raft_.set_wall_time(wall, before, now); }
 
+  /// Keeps the label for the next report of its evaluation. That has no output, so it needs no step.
+  void note_label(evaluation_labelled event) { evaluations_.handle(std::move(event)); }
+
   /// Keeps only the newest MiB of the durable log in memory. The window then grows again.
   void shed_log_window() { raft_.trim_log(raft::small_window_bytes); }
 

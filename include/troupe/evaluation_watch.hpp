@@ -4,17 +4,17 @@
 
 #include <atomic>
 #include <cstdint>
-#include <mutex>
+#include <functional>
 #include <string>
 #include <utility>
 
 namespace troupe {
 
-/// An applier receives no message during `state_machine::evaluate`, so it shares two atomics and a label with its peer.
-/// No other data depends on the atomics. So their operations need no order.
+/// An applier receives no message during `state_machine::evaluate`, so it shares two atomics with its peer.
+/// No other data depends on them. So their operations need no order. The label reaches the peer as a message.
 class evaluation_watch {
 public:
-  // The state machine calls these.
+  // The state machine calls these, within `evaluate` and on its thread.
 
   /// Begins work that can be killed. It must `pulse` from now on.
   void begin() {
@@ -22,10 +22,16 @@ public:
     pulse();
   }
   /// Describes the present work. All nodes receive the label ten times a second, so keep it to a few KiB.
+  /// Each change costs a message, so show progress with `pulse` instead.
   void set_label(std::string label) {
-    const std::lock_guard lock{label_mutex_};
+    if (label == label_)
+      return;
     label_ = std::move(label);
+    if (send_label_)
+      send_label_(label_);
   }
+  /// Returns the label of the present work. It may be empty.
+  [[nodiscard]] std::string label() const { return label_; }
   /// Ends that work. Returns true if it was killed: its result must not count then.
   [[nodiscard]] bool end() {
     rest();
@@ -39,6 +45,11 @@ public:
   /// Returns whether the work is to stop at once.
   [[nodiscard]] bool is_killed() const { return state_.load(std::memory_order_relaxed) == state::killed; }
 
+  // The applier calls this.
+
+  /// Has `send` called with each new label.
+  void set_label_sender(std::function<void(const std::string&)> send) { send_label_ = std::move(send); }
+
   // The peer calls these.
 
   /// Returns whether `kill` would succeed.
@@ -49,11 +60,6 @@ public:
   void abandon() { state_.store(state::killed, std::memory_order_relaxed); }
   /// Returns a number that each `pulse` changes; 0 while no pulse is due.
   [[nodiscard]] std::uint64_t progress() const { return progress_.load(std::memory_order_relaxed); }
-  /// Returns the label of the present work. It may be empty.
-  [[nodiscard]] std::string label() const {
-    const std::lock_guard lock{label_mutex_};
-    return label_;
-  }
 
 private:
   enum class state : std::uint8_t { idle, running, killed };
@@ -64,9 +70,11 @@ private:
 
   std::atomic<state> state_{state::idle};
   std::atomic<std::uint64_t> progress_{0};
-  std::uint64_t pulses_ = 0; ///< Only the state machine's thread uses it.
-  mutable std::mutex label_mutex_;
+
+  // Only the applier and its state machine use these.
+  std::uint64_t pulses_ = 0;
   std::string label_;
+  std::function<void(const std::string&)> send_label_;
 };
 
 } // namespace troupe

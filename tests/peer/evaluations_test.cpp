@@ -329,6 +329,42 @@ TEST_CASE_FIXTURE(evaluating_leader, "A long evaluation is reported until it is 
   CHECK_FALSE(asked.back().is_overdue);
 }
 
+TEST_CASE_FIXTURE(evaluating_leader, "A report has the label that a message has brought for its own evaluation") {
+  request();
+  const auto first = asked.back().number;
+  own.handle(evaluation_labelled{first, "first"});
+  wait(100ms);
+  REQUIRE_FALSE(reports.empty());
+  CHECK(reports.back().label == "first");
+  answer({command_of("result")});
+  commit();
+  apply();
+
+  request();
+  REQUIRE(asked.size() == 2);
+  asked.back().watch->set_label("not sent");
+  own.handle(evaluation_labelled{first, "late"});
+  wait(100ms);
+  CHECK(reports.back().label.empty());
+  own.handle(evaluation_labelled{asked.back().number, "second"});
+  wait(100ms);
+  CHECK(reports.back().label == "second");
+}
+
+TEST_CASE("An evaluation's watch sends each change of its label, and nothing for work without one") {
+  evaluation_watch watch;
+  std::string sent;
+  watch.set_label_sender([&](const std::string& label) { sent += '<' + label + '>'; });
+  watch.begin();
+  CHECK_FALSE(watch.end());
+  watch.begin();
+  watch.set_label("sort");
+  watch.set_label("sort");
+  CHECK(watch.label() == "sort");
+  CHECK_FALSE(watch.end());
+  CHECK(sent == "<sort><>");
+}
+
 TEST_CASE_FIXTURE(evaluating_leader, "Many short evaluations pause no deadline, and make those behind them overdue") {
   for (int i = 0; i < 80; ++i)
     request();
