@@ -25,6 +25,7 @@ constexpr std::array rows{
     mutant_row{mutant::E14, "E14", "one closed link of a leader is taken for its death", "-"},
     mutant_row{mutant::E15, "E15", "who has met a dead leader is loyal to none after it", "-"},
     mutant_row{mutant::E16, "E16", "a resent request for a granted vote is refused", "-"},
+    mutant_row{mutant::E17, "E17", "all election timeouts are equal", "-"},
     mutant_row{mutant::R1, "R1", "entries of an older term are committed by counting", "LogCabin #44"},
     mutant_row{mutant::R2, "R2", "a late, shorter request cuts the log", "CCF #5991"},
     mutant_row{mutant::R3, "R3", "a follower acknowledges its own last index", "CCF #6016"},

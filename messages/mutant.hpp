@@ -33,6 +33,7 @@ enum class mutant : std::uint8_t {
   E14,
   E15,
   E16,
+  E17,
   R1,
   R2,
   R3,

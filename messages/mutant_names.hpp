@@ -23,6 +23,7 @@
   each(E14, closed_link_means_death) \
   each(E15, no_stickiness_after_failover) \
   each(E16, refuses_resent_vote) \
+  each(E17, equal_timeouts) \
   each(R15, trusts_old_term_reply) \
   each(R16, backs_up_one_entry) \
   each(P16, restart_forgets_log) \

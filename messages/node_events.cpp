@@ -32,9 +32,9 @@ constexpr event_wording event_wordings[] = {
     {"step_down", "", "steps down ({reason})."},
     {"log_cut", "", "deletes its entries from index {from} on: they conflict with those of leader {leader} (§5.3)."},
     {"members", "", "has committed a change of members: {all} (§6)."},
-    {"snapshot", "", "has written a snapshot, which replaces its log up to index {index} (§7)."},
+    {"snapshot", "", "has written a snapshot, which covers its log up to index {index} (§7)."},
     {"snapshot_installed", "",
-     "installs the leader's snapshot up to index {index}: those entries are gone there (§7)."},
+     "installs the leader's snapshot up to index {index}: the leader has dropped entries that it lacks (§7)."},
     {"shard_moved", "", "has moved shard {shard} from group {from} to group {to}."},
     {"move_cancelled", "", "has cancelled the move of shard {shard} to group {to}."},
 };

@@ -101,9 +101,10 @@ void vote_file::put(group_id group, const hard_state& state) {
     return words(state) + " is to follow " + words(remembered);
   };
   TROUPE_ASSERT(state.current_term >= remembered.current_term, "a term never goes back", both());
-  TROUPE_ASSERT(state.current_term > remembered.current_term || remembered.voted_for == nobody
-                    || state.voted_for == remembered.voted_for,
-                "there is one vote in a term", both());
+  if (!TROUPE_MUTANT(E2)) // Its lesson shows the harm that this check prevents.
+    TROUPE_ASSERT(state.current_term > remembered.current_term || remembered.voted_for == nobody
+                      || state.voted_for == remembered.voted_for,
+                  "there is one vote in a term", both());
   const auto number = take_slot(group);
   slots_[number].state = state;
   if (!std::exchange(slots_[number].changed, true))

@@ -63,7 +63,7 @@ next_role candidate::handle(const vote_reply& reply) {
 // Two candidates of one term may have split the votes. The one that the other would elect retries early.
 // It first waits for the remaining voters, as long again as its election has taken.
 void candidate::note_rival(const request_vote& request) {
-  if (is_pre_vote_ || request.pre_vote || request.about.term != peer_.term())
+  if (is_pre_vote_ || request.pre_vote || request.about.term != peer_.term() || TROUPE_MUTANT(equal_timeouts))
     return;
   const auto own = peer_.log.last_position();
   if (own > request.last_log || (own == request.last_log && peer_.self < request.about.from))

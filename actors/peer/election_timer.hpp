@@ -32,13 +32,7 @@ public:
   [[nodiscard]] std::uint64_t draw() { return rng_(); }
 
 private:
-  void wait(instant now, duration least, duration most) {
-    const auto spread = static_cast<std::uint64_t>((most - least).count());
-    // Not std::uniform_int_distribution: its draws differ between standard libraries, and a seed must mean the same
-    // everywhere. The bias of the remainder is below 2^-30.
-    const auto jitter = spread == 0 ? 0 : rng_() % (spread + 1);
-    deadline_ = now + least + duration{static_cast<duration::rep>(jitter)};
-  }
+  void wait(instant now, duration least, duration most);
 
   timing times_;
   std::mt19937_64 rng_;

@@ -77,7 +77,8 @@ private:
                                     "bug",
                                     "inside",
                                     "log",
-                                    "term"};
+                                    "term",
+                                    "vote"};
     static const word_list times{"at", "then", "after", "repeat", "end", "with-bug", "without-bug"};
     const auto first = std::string{line_.next()};
     if (std::find(times.begin(), times.end(), first) != times.end()) {
@@ -142,7 +143,7 @@ private:
     else if (what == "state-hash")
       peers.state_hash_entries = need_on_or_off() ? peer_options{}.state_hash_entries : 0;
     else
-      read_past(what == "log");
+      read_past(what);
   }
 
   void read_bug() {
@@ -190,7 +191,7 @@ private:
     wrong("expected \"on\" or \"off\", found " + in_quotes(line_.peek()));
   }
 
-  void read_past(bool is_log) {
+  void read_past(const std::string& what) {
     std::vector<peer_id> whose;
     do {
       const auto member = read_member(line_, known());
@@ -203,16 +204,16 @@ private:
         wrong("before the beginning nodes have numbers only");
     } while (line_.take(","));
     line_.need(":");
-    scenario::past past;
-    if (is_log)
-      past.log = need_terms(line_);
+    const auto set = [&](auto field, const auto& value) {
+      for (const auto id : whose)
+        story_.pasts[id].*field = value;
+    };
+    if (what == "log")
+      set(&scenario::past::log, need_terms(line_));
+    else if (what == "term")
+      set(&scenario::past::term, term_number{line_.need_number("a term")});
     else
-      past.term = term_number{line_.need_number("a term")};
-    for (const auto id : whose)
-      if (is_log)
-        story_.pasts[id].log = past.log;
-      else
-        story_.pasts[id].term = past.term;
+      set(&scenario::past::voted_for, peer_id{line_.need_number("a candidate", 1, story_.knobs.nodes)});
   }
 
   // -- timed lines ---------------------------------------------------------------------------------------------------

@@ -130,6 +130,7 @@ struct scenario {
   bool clients_ask = false; ///< Besides what the story asks.
   struct past {
     std::optional<term_number> term;
+    peer_id voted_for;
     std::vector<term_number> log;
   };
   std::map<peer_id, past> pasts;

@@ -23,7 +23,8 @@ public:
     world_.runtime().is_divisible = true;
     world_.network().latency = story_.latency;
     for (const auto& [id, past] : story_.pasts)
-      world_.preload(id, {past.term.value_or(past.log.empty() ? term_number{} : past.log.back()), nobody}, past.log);
+      world_.preload(id, {past.term.value_or(past.log.empty() ? term_number{} : past.log.back()), past.voted_for},
+                     past.log);
     world_.start_all();
     world_.clients().let_ask(story_.clients_ask);
   }

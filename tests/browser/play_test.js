@@ -69,7 +69,7 @@ const logOf = async (page, id) => (await page.locator(`#log-table tr[data-node="
 const HARM = {
   'figure-8-overwritten': /A lost write/, 'fast-backup': /The cost/, durable: /Two leaders/, 'stale-read': /A stale read/,
   'old-reply': /A lost write/, 'late-append': /A lost write/, 'forgotten-term': /A lost write/, 'forgotten-log': /A lost write/,
-  'term-in-a-reply': /The cost/, 'resent-vote': /The cost/,
+  'term-in-a-reply': /The cost/, 'resent-vote': /The cost/, 'equal-timeouts': /The cost/, 'cleared-vote': /Two leaders/,
 };
 
 /// Presses play at each note, up to the end. Returns the notes at which the story or the logs leave the window.
@@ -83,9 +83,9 @@ const playToEnd = page => page.evaluate(async () => {
 });
 
 /// A lesson's own `expect` lines check its events. One that fails shows as an alarm.
-async function playAll(page, atEnd) {
+async function playAll(page, count, atEnd) {
   const names = await page.locator('#lesson option').evaluateAll(all => all.map(each => each.value));
-  assert.equal(names.length, 18);
+  assert.equal(names.length, count);
   await page.selectOption('#speed', 'very fast');
   for (const name of names)
     for (const hasBug of HARM[name] ? [false, true] : [false]) {
@@ -106,7 +106,7 @@ async function playAll(page, atEnd) {
 test('Every lesson plays both ways on a laptop, and hands over', async t => {
   const page = await openPlay(t);
   await page.setViewportSize({width: 1366, height: 657});
-  await playAll(page, async () => requireReplay(t, await saved(page)));
+  await playAll(page, 20, async () => requireReplay(t, await saved(page)));
 });
 
 const exportTo = (directory, ...flags) => spawnSync(troupe, ['play', '--export', directory, ...flags], {encoding: 'utf8'});
@@ -126,7 +126,10 @@ test('Exported lessons play both ways from a file on a phone, and each note has 
   await page.waitForSelector('.entry[data-label="C"]');
   await page.goto(url + '#nothing');
   await shows(page, '#silent', /There is no lesson "nothing"/);
-  await playAll(page);
+  await page.goto(url);
+  await page.waitForURL(url + '#election/1');
+  await shows(page, '#hint', /Press play to go on/);
+  await playAll(page, 19);
 });
 
 test('A teacher\'s scenario exports as text, and an export replaces no file', async t => {
@@ -257,7 +260,7 @@ test('Only the page may act, and any actions replay to the same trace', async t 
   for (let seed = 1; seed <= Number(process.env.TROUPE_SEEDS ?? 4); ++seed) {
     let state = seed;
     const below = count => (state = state * 48271 % 2147483647) % count;
-    await ask('open ' + (seed % 2 ? 0 : below(18)));
+    await ask('open ' + (seed % 2 ? 0 : below(20)));
     for (let i = 0; i < 80; ++i) {
       const [a, b] = [1 + below(7), 1 + below(7)];
       const actions = [`crash ${a}`, 'start all', `timeout ${a}`, `write at ${a}`, `read at ${a}`, `stall ${a}`, 'heal disks', `cut ${a} <-> ${b}`,

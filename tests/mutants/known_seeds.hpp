@@ -35,8 +35,8 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::D8, 2},       known_seed{mutant::D9, 4},       known_seed{mutant::T1, 2},
     known_seed{mutant::T2, 41},      known_seed{mutant::F1, 20},      known_seed{mutant::F2, 6},
     known_seed{mutant::W5, 7},       known_seed{mutant::W7, 5},       known_seed{mutant::F3, 31},
-    known_seed{mutant::G3, 6},       known_seed{mutant::V5, 5},       known_seed{mutant::V6, 5},
-    known_seed{mutant::V7, 4},       known_seed{mutant::V10, 6},      known_seed{mutant::V13, 2},
+    known_seed{mutant::G3, 6},       known_seed{mutant::V5, 4},       known_seed{mutant::V6, 5},
+    known_seed{mutant::V7, 4},       known_seed{mutant::V10, 6},      known_seed{mutant::V13, 12},
     known_seed{mutant::V14, 2},      known_seed{mutant::V15, 2},      known_seed{mutant::K1, 4},
     known_seed{mutant::K13, 2},      known_seed{mutant::H1, 2},       known_seed{mutant::H3, 28},
     known_seed{mutant::H4, 2},       known_seed{mutant::H5, 5},      known_seed{mutant::H6, 2},
@@ -49,6 +49,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::D14, 2},      known_seed{mutant::H18, 7},      known_seed{mutant::H32, 5},
     known_seed{mutant::H33, 6},      known_seed{mutant::M1, 2},      known_seed{mutant::N15, 2},
     known_seed{mutant::N16, 2},      known_seed{mutant::N17, 2},      known_seed{mutant::N18, 2},      known_seed{mutant::N20, 3},
+    known_seed{mutant::N23, 2},      known_seed{mutant::N24, 1},
 };
 
 } // namespace troupe

@@ -14,6 +14,7 @@
 #include "tests/library/leases.hpp"
 #include "tests/mutants/ended_session.hpp"
 #include "tests/mutants/known_seeds.hpp"
+#include "tests/mutants/unawaited_replica.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -61,7 +62,7 @@ std::optional<served::client_kind> clients_for(mutant awake) {
     return kind::memory;
   if (awake >= mutant::N11 && awake <= mutant::N20)
     return kind::eviction;
-  if (awake == mutant::N23 || awake == mutant::N24)
+  if (awake == mutant::N23)
     return kind::limits;
   if ((awake >= mutant::V1 && awake <= mutant::V14) || awake == mutant::H11 || awake == mutant::H16)
     return kind::scripts;
@@ -146,6 +147,7 @@ std::string scenario_for(mutant awake) {
   switch (awake) {
   case mutant::E15: return "tests/mutants/after-a-failover.scenario";
   case mutant::E16: return "stage/lessons/16-resent-vote.scenario";
+  case mutant::E17: return "stage/lessons/17-equal-timeouts.scenario";
   case mutant::R15: return "stage/lessons/11-old-reply.scenario";
   case mutant::R16: return "stage/lessons/06-fast-backup.scenario";
   case mutant::P16: return "stage/lessons/14-forgotten-log.scenario";
@@ -170,9 +172,9 @@ std::string scenario_for(mutant awake) {
 
 /// Plays the run that is meant for that mutant, whether or not it is awake.
 run_result play_with(mutant meant, std::uint64_t seed) {
-  if (meant == mutant::C4) {
+  if (meant == mutant::C4 || meant == mutant::N24) {
     run_result result;
-    result.violation = play_ended_sessions(seed);
+    result.violation = meant == mutant::C4 ? play_ended_sessions(seed) : play_unawaited_replica(seed);
     return result;
   }
   if (meant >= mutant::H30 && meant <= mutant::H34)
@@ -219,6 +221,7 @@ bool share_runs(mutant one, mutant other) {
                       of >= mutant::G1 && of <= mutant::G8,
                       of >= mutant::W1 && of <= mutant::W8,
                       of >= mutant::H30 && of <= mutant::H34,
+                      of == mutant::N24,
                       of == mutant::C4 || of == mutant::H17 || of == mutant::R12 || of == mutant::H20 || of == mutant::T2 ? of
                                                                                                      : mutant::none};
   };

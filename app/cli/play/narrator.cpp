@@ -85,10 +85,11 @@ std::string about_append(const raft_log& log, const append_entries& request, con
 std::string about_members(const configuration& members) {
   if (!members.outgoing.empty())
     return " enters joint consensus: it needs a majority of the old voters (" + listed(members.outgoing)
-        + "), and one of the new (" + listed(members.incoming) + ") (§6).";
-  return " appends a configuration entry with the voters " + listed(members.incoming)
-      + (members.learners.empty() ? "" : ". Node " + listed(members.learners) + " first catches up, without a vote")
-      + " (§6).";
+        + "), and a majority of the new (" + listed(members.incoming) + ") (§6).";
+  auto words = " appends a configuration entry with the voters " + listed(members.incoming);
+  for (const auto id : members.learners)
+    words += ". Node " + text(id) + " first catches up, without a vote";
+  return words + " (§6).";
 }
 
 } // namespace
@@ -144,6 +145,8 @@ std::vector<std::string> narrator::after(const raft& peer) {
     say(about_own_commit(peer));
   for (const auto& each : lines_)
     say(about_line(state, each));
+  if (vote_.current_term == state.term() && vote_.voted_for != nobody && state.vote.voted_for == nobody)
+    say(" clears its vote, though its term is still " + text(state.term()) + '.');
   say(about_request(peer));
   if (peer.is_leader())
     say(about_own_entries(state));

@@ -152,7 +152,7 @@ troupe::exit_code troupe::run_play(const play_settings& settings) try {
   auto lessons = read_lessons(settings.scenario);
   logs().set_level(spdlog::level::off);
   if (!settings.export_directory.empty()) {
-    const auto page = export_lessons(lessons, settings.export_directory);
+    const auto page = export_lessons(std::move(lessons), settings.export_directory);
     std::cout << "Wrote " << page.string() << ". Open it in a browser, or copy it to any web server.\n";
     return exit_code::ok;
   }

@@ -46,7 +46,8 @@ void write_new_page(const std::filesystem::path& path, std::string_view html) {
 
 } // namespace
 
-std::filesystem::path export_lessons(const std::vector<lesson>& lessons, const std::filesystem::path& directory) {
+std::filesystem::path export_lessons(std::vector<lesson> lessons, const std::filesystem::path& directory) {
+  std::erase_if(lessons, [](const lesson& each) { return each.name == "free"; }); // It has nothing to record.
   auto path = directory / "index.html";
   std::error_code why;
   if (std::filesystem::exists(path, why))
