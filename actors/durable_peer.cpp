@@ -6,6 +6,7 @@
 #include "actors/peer/peer.hpp"
 #include "actors/placement.hpp"
 #include "actors/running_node.hpp"
+#include "messages/features.hpp"
 #include "persistence/file_system.hpp"
 
 #include <memory>
@@ -26,7 +27,8 @@ node_options options_with_service(const node_config& config, service_actor servi
   refuse_if(report_if_remote(config.id, "service", caf::actor_cast<caf::actor>(service)),
             "the service is a remote actor; spawn it in this process");
   refuse_if(!config.ticket.empty(), "the members are fixed, so a ticket is refused; troupe::node can change members");
-  refuse_if(config.max_feature_level > 1, "max_feature_level must be 1; higher levels need troupe::node");
+  refuse_if(has_feature(config.max_feature_level, feature::level_entries),
+            "max_feature_level must be 1; higher levels need troupe::node");
   refuse_if(config.options.times.read_lease != duration::zero(), "read_lease must be 0; a service answers no reads");
   auto options = checked_options(config);
   options.service = std::move(service);

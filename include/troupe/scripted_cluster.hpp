@@ -12,12 +12,19 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <ostream>
 #include <stdexcept>
 #include <string>
 #include <utility>
 #include <vector>
 
 namespace troupe {
+
+/// Lets a test framework print ids, terms and indices.
+template <class Tag, class Rep>
+std::ostream& operator<<(std::ostream& out, number<Tag, Rep> shown) {
+  return out << shown.value();
+}
 
 /// What a `scripted_cluster` is like.
 struct scripted_options {

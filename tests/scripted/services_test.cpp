@@ -131,3 +131,8 @@ TEST_CASE("The safety checker watches a scripted cluster") {
   peers.clear();
   CHECK_THROWS_WITH_AS(cluster.advance(1s), doctest::Contains{"entry 2"}, cluster_failure);
 }
+
+TEST_CASE("A failed check shows the values of ids and terms") {
+  CHECK(doctest::toString(peer_id{3}) == "3");
+  CHECK(doctest::toString(term_number{7}) == "7");
+}
