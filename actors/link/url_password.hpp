@@ -12,10 +12,12 @@ namespace troupe {
 /// Returns `text` with `***` for its login: `redis://ada:secret@host` gives `redis://***@host`. The scheme is optional.
 /// A password may hold any character. So the login ends at the last `@`, and all after `password=` is hidden, too.
 [[nodiscard]] inline std::string without_password(std::string_view text) {
-  const auto option = std::ranges::search(text, std::string_view{"password="},
-                                          [](unsigned char a, char b) { return std::tolower(a) == b; });
-  const std::string kept{text.begin(), option.end()};
-  const auto* const tail = option.empty() ? "" : "***";
+  constexpr std::string_view option = "password=";
+  const auto found = std::search(text.begin(), text.end(), option.begin(), option.end(),
+                                 [](unsigned char a, char b) { return std::tolower(a) == b; });
+  const bool has_option = found != text.end();
+  const std::string kept{text.begin(), has_option ? found + option.size() : found};
+  const auto* const tail = has_option ? "***" : "";
   const auto at = text.rfind('@');
   if (at == text.npos)
     return kept + tail;

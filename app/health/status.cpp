@@ -177,8 +177,7 @@ std::string status_json(const node_status& status) {
   json["log_start"] = peer.log_start.value();
   json["snapshot"] = {{"index", peer.snapshot.value()}, {"bytes", peer.snapshot_bytes}};
   json["disk_full"] = lacks_disk_space(peer);
-  if (peer.full_disk_cause != disk_fault::none)
-    json["disk_full_cause"] = name_of(peer.full_disk_cause);
+  json["disk_full_cause"] = name_of(peer.full_disk_cause);
   json["can_vote"] = peer.has_say;
   json["has_say"] = peer.has_say;
   json["longest_leader_silence_us"] = microseconds(peer.longest_leader_silence);
