@@ -18,7 +18,7 @@ struct known_seed {
 inline constexpr std::array known_seeds{
     known_seed{mutant::canary, 19},  known_seed{mutant::E5, 18},      known_seed{mutant::E6, 7},
     known_seed{mutant::E4, 2},
-    known_seed{mutant::E8, 13},      known_seed{mutant::E13, 6},      known_seed{mutant::E14, 7},
+    known_seed{mutant::E8, 41},      known_seed{mutant::E13, 6},      known_seed{mutant::E14, 7},
     known_seed{mutant::R1, 4},       known_seed{mutant::R3, 32},      known_seed{mutant::R4, 3},
     known_seed{mutant::R5, 7},       known_seed{mutant::R6, 9},       known_seed{mutant::R8, 7},
     known_seed{mutant::R12, 2},      known_seed{mutant::R14, 7},      known_seed{mutant::P3, 30},
