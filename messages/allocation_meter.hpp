@@ -3,9 +3,11 @@
 /// views by that. Replicas measure different amounts, so no state and no reply may depend on them.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <limits>
+#include <utility>
 
 namespace troupe {
 
@@ -16,16 +18,24 @@ public:
   /// `state_machine::apply` should return once it has allocated so much, so that the applier can drop its fork.
   static constexpr std::uint64_t portion_bytes = std::uint64_t{4} << 20;
 
+  allocation_meter() = default;
+  allocation_meter(const allocation_meter&) = delete;
+  allocation_meter& operator=(const allocation_meter&) = delete;
+  ~allocation_meter() { largest_ = std::max(largest_, outer_largest_); }
+
   /// Adds an allocation to all meters of this thread.
   /// It may call an `allocation_watch`'s listener.
   static void note(std::uint64_t bytes) {
     total_ += bytes;
+    largest_ = std::max(largest_, bytes);
     if (total_ >= report_at_) [[unlikely]]
       report();
   }
 
   [[nodiscard]] std::uint64_t bytes() const { return total_ - start_; }
   [[nodiscard]] bool is_portion_full() const { return bytes() >= portion_bytes; }
+  /// Returns the largest single allocation that the thread's innermost meter has counted.
+  [[nodiscard]] static std::uint64_t largest_bytes() { return largest_; }
 
 private:
   friend class allocation_watch;
@@ -41,9 +51,11 @@ private:
   // Only their own thread reads or writes these, and only differences within one call are used. So actors share
   // nothing.
   static inline thread_local std::uint64_t total_ = 0;
+  static inline thread_local std::uint64_t largest_ = 0;
   static inline thread_local std::uint64_t report_at_ = never;
   static inline thread_local const std::function<void(std::uint64_t)>* listener_ = nullptr;
   std::uint64_t start_ = total_;
+  std::uint64_t outer_largest_ = std::exchange(largest_, 0);
 };
 
 /// Reports each portion that the calling thread allocates, in the middle of a command. One entry may copy any amount.
@@ -66,6 +78,9 @@ public:
   [[nodiscard]] std::uint64_t unreported_bytes() const {
     return allocation_meter::total_ + allocation_meter::portion_bytes - allocation_meter::report_at_;
   }
+
+private:
+  allocation_meter meter_; ///< For `allocation_meter::largest_bytes`.
 };
 
 } // namespace troupe

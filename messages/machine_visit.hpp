@@ -17,6 +17,7 @@ public:
   virtual void visit(state_machine& machine) = 0;
 
   std::uint64_t applied_index = 0; ///< Of the replica that is being visited. Its applier sets it.
+  std::uint64_t dropped_parts = 0; ///< Each applier adds the size of its `drop_queue`.
 };
 
 /// A state machine that is made of others.

@@ -21,7 +21,7 @@ class view_holder : public view_keeper {
 public:
   /// Returns false if it has no view, or cannot measure memory.
   [[nodiscard]] virtual bool has_guarded_views() const = 0;
-  /// See `memory_gauge`. Call it only with guarded views.
+  /// See `memory_gauge`. Returns the highest number if it cannot measure memory.
   [[nodiscard]] virtual std::uint64_t memory_before(shortage stage) const = 0;
   /// The applier has abandoned the replica's snapshot.
   virtual void note_abandoned_snapshot() = 0;

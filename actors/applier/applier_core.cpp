@@ -50,8 +50,10 @@ applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_m
 
 // After 5 ms, or 4 MiB of answers, other actors get the thread. For one command that takes longer, see `compute`.
 void applier_core::handle(work_on) try {
-  waits_ = waits_for_time_slice_ = out_.yields =
-      now_ - time_slice_.began >= std::chrono::milliseconds{5} || time_slice_.answer_bytes >= std::size_t{4} << 20;
+  drops_.advance(*machine_);
+  const bool only_frees = work_.empty();
+  waits_ = waits_for_time_slice_ = out_.yields = only_frees || now_ - time_slice_.began >= std::chrono::milliseconds{5}
+      || time_slice_.answer_bytes >= std::size_t{4} << 20;
   if (!waits_)
     std::visit([this](auto& next) { advance(next); }, work_.front());
 } catch (const std::exception& failure) {
@@ -151,10 +153,11 @@ void applier_core::apply_commands(entries& batch) {
     return;
   const auto note_allocated = [this](std::uint64_t bytes) {
     if (speculative_) {
-      speculative_->add_cost(bytes);
+      speculative_->add_cost_of_state(bytes);
       if (speculative_->is_costly())
         speculative_.reset();
     }
+    drops_.note_allocated(*machine_, bytes);
     views_.note_allocated(*machine_, bytes);
   };
   const std::function<void(std::uint64_t)> listener = note_allocated;
@@ -217,8 +220,26 @@ void applier_core::open_header(const entry_view& entry) {
 }
 
 void applier_core::acknowledge_effects(const entry_view& entry) {
+  // A follower may apply an effect and its acknowledgement together.
+  if (watched_ && !TROUPE_MUTANT(watch_skips_acknowledged))
+    watched_->add_new(*agenda_);
   if (agenda_ != nullptr)
     agenda_->acknowledge(decode_acknowledgement(entry.content));
+}
+
+void applier_core::handle(ask_effects request) {
+  if (!watched_ && agenda_ != nullptr)
+    watched_.emplace(request.most_bytes, agenda_->last_effect());
+  are_effects_awaited_ = true;
+  report_effects();
+}
+
+void applier_core::report_effects() {
+  if (!watched_)
+    return;
+  watched_->add_new(*agenda_);
+  if (!watched_->empty() && std::exchange(are_effects_awaited_, false))
+    out_.effects = watched_->take_all();
 }
 
 void applier_core::raise_level(const entry_view& entry) {
@@ -255,6 +276,7 @@ void applier_core::finish_front() {
   applied_ = at.index;
   applied_term_ = at.term;
   pieces_.enter(applied_term_);
+  report_effects();
   if (on_disk_ && applied_ > resumed() && (batch == nullptr || on_disk_->note_applied(batch->bytes()))
       && pieces_.empty())
     store_checkpoint(false);
@@ -366,8 +388,16 @@ void applier_core::advance(answer_queries& request) {
   }
 }
 
+// A refusal ends the rest of its batch. No other cause makes a query `uncertain`, so the sender knows which one threw.
 void applier_core::advance(queries& batch) {
-  answer(batch.advance(TROUPE_MUTANT(reads_speculative_state) && speculative_ ? speculative_->fork() : *machine_));
+  auto portion =
+      batch.advance(TROUPE_MUTANT(reads_speculative_state) && speculative_ ? speculative_->fork() : *machine_);
+  if (!batch.thrown() || portion.answers.count() > 0)
+    answer(std::move(portion));
+  if (batch.thrown()) {
+    out_.thrown = batch.thrown();
+    out_.replies.push_back({batch.unanswered(), refusal::uncertain});
+  }
   if (batch.is_done())
     work_.pop_front();
 }
@@ -376,6 +406,7 @@ void applier_core::advance(queries& batch) {
 void applier_core::advance(visit_machines& request) {
   constexpr std::uint64_t least_change_bytes = std::uint64_t{1} << 20;
   request.visitor->applied_index = applied_.value();
+  request.visitor->dropped_parts += drops_.queue().size();
   request.visitor->visit(*machine_);
   const auto bytes = machine_->measure_state().bytes;
   const auto change = std::max(bytes, state_bytes_) - std::min(bytes, state_bytes_);
@@ -421,6 +452,7 @@ void applier_core::advance(evaluation_workload& block) {
     speculation_.note_request();
   } else {
     out_.to_peer.emplace_back(entries_evaluated{block.done.take(), std::move(block.more), block.is_early});
+    speculation_.note_large_copy(speculative_->large_copy_bytes());
     work_.pop_front();
     if (speculative_->is_spoiled() || speculative_->is_costly())
       speculative_.reset();
@@ -484,6 +516,8 @@ void applier_core::advance(const load_snapshot& request) {
     built_.state->take_place();
   if (agenda_ != nullptr)
     *agenda_ = std::move(loaded);
+  if (watched_ && !TROUPE_MUTANT(watch_ignores_snapshot))
+    watched_->skip_to(agenda_->last_effect());
   out_.old_state = std::exchange(built_.state, nullptr);
   level_ = built_.level;
   sessions_ = std::move(built_.sessions);
@@ -554,10 +588,12 @@ void applier_core::handle(stop_peer) {
     out_.replies.push_back({each.who, refusal::stopped});
   out_.to_peer.clear();
   speculative_.reset();
+  watched_.reset();
   agenda_ = nullptr;
   builder_ = nullptr;
   machine_ = service_ = nullptr;
   built_ = {};
+  drops_.queue().free_all();
 }
 
 } // namespace troupe

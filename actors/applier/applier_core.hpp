@@ -3,6 +3,8 @@
 #pragma once
 
 #include "actors/applier/checkpoints.hpp"
+#include "actors/applier/drop_pace.hpp"
+#include "actors/applier/effect_queue.hpp"
 #include "actors/applier/part_builder.hpp"
 #include "actors/applier/speculation_policy.hpp"
 #include "actors/applier/speculative_state.hpp"
@@ -33,6 +35,8 @@ struct applier_output {
   bool yields = false;                ///< The applier yields its thread until `apply_due`.
   std::optional<instant> held_due_at; ///< When to send `held_due`.
   std::string failure;                ///< The log cannot be applied, and the node must end.
+  std::optional<effect_news> effects; ///< The reply to `ask_effects`.
+  std::optional<std::string> thrown;  ///< A query has thrown this text.
 };
 
 class applier_core {
@@ -49,6 +53,7 @@ public:
     now_ = now;
     if (!has_work())
       time_slice_ = {now, 0};
+    const drop_queue::scope slice{drops_.queue()};
     handle(std::move(event));
     return std::exchange(out_, {});
   }
@@ -57,7 +62,9 @@ public:
   void note_end(applier_output& out, instant now);
 
   /// Returns whether `work_on` is due.
-  [[nodiscard]] bool has_work() const { return !work_.empty() && !waits_ && !views_.awaits_release(); }
+  [[nodiscard]] bool has_work() const {
+    return (!work_.empty() || drops_.is_freeing()) && !waits_ && !views_.awaits_release();
+  }
 
   /// See `view_guard::set_sender`. `view_released` is to follow each call.
   void set_release_sender(view_guard::release_sender send) { views_.set_sender(std::move(send)); }
@@ -81,6 +88,8 @@ private:
   void handle(take_state_view request);
   void handle(evaluate_entries request) { work_.emplace_back(evaluation_workload{std::move(request)}); }
   void handle(visit_machines request) { work_.emplace_back(std::move(request)); }
+  void handle(ask_effects request);
+  void report_effects();
   void handle(state_built built);
   void receive_part(std::shared_ptr<built_state> part);
   void handle(service_done);
@@ -129,7 +138,9 @@ private:
   std::shared_ptr<state_machine> machine_;
   agenda* agenda_ = machine_->effects_and_timers();                                 ///< May be null.
   const part_builder* builder_ = dynamic_cast<const part_builder*>(machine_.get()); ///< May be null.
-  log_index timed_; ///< The agenda has the time of this entry.
+  log_index timed_;                     ///< The agenda has the time of this entry.
+  std::optional<effect_queue> watched_; ///< Set by the first `ask_effects`.
+  bool are_effects_awaited_ = false;
   std::size_t max_held_;
   versioned_level supported_;
   std::optional<checkpoints> on_disk_;
@@ -141,6 +152,7 @@ private:
   speculation_policy speculation_;
   bool keeps_fork_ = false; ///< The speculative state outlives the next entries.
   view_guard views_;
+  drop_pace drops_;
   std::deque<work> work_;
   bool waits_ = false; ///< The applier awaits the service, the disk worker, a part, or its next time slice.
   bool waits_for_part_ = false;

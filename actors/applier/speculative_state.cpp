@@ -1,5 +1,6 @@
 #include "actors/applier/speculative_state.hpp"
 
+#include "actors/applier/holder_search.hpp"
 #include "actors/applier/timers.hpp"
 #include "messages/allocation_meter.hpp"
 #include "messages/feature_level.hpp"
@@ -7,6 +8,7 @@
 #include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
 
+#include <algorithm>
 #include <stdexcept>
 
 namespace troupe {
@@ -26,8 +28,8 @@ bool runs_on_fork(const session_table::stretch& next) {
 } // namespace
 
 speculative_state::speculative_state(state_machine& machine, origin from, instant now)
-    : fork_{machine.fork()}, level_{from.level}, sessions_{std::move(from.sessions)}, pieces_{std::move(from.pieces)},
-      epoch_{from.epoch}, last_{from.applied}, forked_at_{now} {
+    : origin_{machine}, fork_{machine.fork()}, level_{from.level}, sessions_{std::move(from.sessions)},
+      pieces_{std::move(from.pieces)}, epoch_{from.epoch}, last_{from.applied}, forked_at_{now} {
   if (!fork_)
     throw std::logic_error{"it has commands that need evaluation, and no fork"};
 }
@@ -105,7 +107,7 @@ void speculative_state::evaluate(const entry_view& entry, const evaluate_entries
   }
   const allocation_meter allocated;
   const auto result = fork_->evaluate(reach(entry, term, asked.leader_time), limits);
-  add_cost(allocated.bytes());
+  add_cost(allocated.bytes(), exempt_of_fork_);
   if (result.wants_mark && name && limits.mark == request_mark::missing) {
     if (asked.marks_whole_block)
       name->number += asked.first.index + (asked.block.count - 1) - entry.index;
@@ -166,10 +168,18 @@ void speculative_state::apply(const command& one) {
   const allocation_meter allocated;
   try {
     static_cast<void>(fork_->apply({&one, 1}, dropped_answers_));
-    add_cost(allocated.bytes());
+    add_cost(allocated.bytes(), exempt_of_fork_);
   } catch (const fork_abandoned&) {
-    add_cost(most_cost_bytes + 1);
+    cost_bytes_ += most_cost_bytes + 1;
   }
+}
+
+// A large string is copied whole at its first change. If that ended the fork, each request would copy it again.
+void speculative_state::add_cost(std::uint64_t bytes, std::uint64_t& exempt_bytes) {
+  cost_bytes_ += bytes;
+  const auto largest = std::min(bytes, allocation_meter::largest_bytes());
+  if (largest > std::max(exempt_bytes, allocation_meter::portion_bytes) && has_spare_memory(origin_, 2 * largest))
+    exempt_bytes = largest;
 }
 
 // Results go to the log in parts. So the peer's watch covers little more than one request, and log time stays fresh.

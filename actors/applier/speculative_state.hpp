@@ -26,6 +26,7 @@ public:
   /// See `evaluation_limits::split_bytes`.
   static constexpr std::size_t most_split_bytes = std::size_t{256} << 20;
   /// A fork ends once it and the state have allocated more than this since the fork.
+  /// The largest value that each has copied does not count, if the process has memory to spare.
   static constexpr std::uint64_t most_cost_bytes = std::uint64_t{16} << 20;
 
   /// What the applier has at the fork.
@@ -37,7 +38,7 @@ public:
     std::uint64_t epoch; ///< See `evaluate_entries`.
   };
 
-  /// Throws `std::logic_error` if `machine` has no fork.
+  /// Throws `std::logic_error` if `machine` has no fork. `machine` must outlive this object.
   speculative_state(state_machine& machine, origin from, instant now);
 
   /// Queues entries that the fork lacks. They are applied only if another request comes.
@@ -63,10 +64,12 @@ public:
   [[nodiscard]] duration setup_time() const { return setup_time_.value_or(duration{}); }
   /// Returns whether the fork differs from the log. It must be dropped then.
   [[nodiscard]] bool is_spoiled() const { return is_spoiled_; }
-  /// Counts bytes that the fork or the state has allocated. The other one may hold the values that they replace.
-  void add_cost(std::uint64_t bytes) { cost_bytes_ += bytes; }
+  /// Counts bytes that the state has allocated under the present meter. The fork may hold the values that they replace.
+  void add_cost_of_state(std::uint64_t bytes) { add_cost(bytes, exempt_of_state_); }
+  /// Returns the size of the fork's copy that does not count as cost; 0 if there is none.
+  [[nodiscard]] std::uint64_t large_copy_bytes() const { return exempt_of_fork_; }
   /// Returns whether the fork may hold too much memory. It must be dropped then.
-  [[nodiscard]] bool is_costly() const { return cost_bytes_ > most_cost_bytes; }
+  [[nodiscard]] bool is_costly() const { return cost_bytes_ > most_cost_bytes + exempt_of_fork_ + exempt_of_state_; }
 
 private:
   /// Returns the entry as a command if it is one that runs. Executes all other entries.
@@ -74,11 +77,13 @@ private:
   /// Fires the timers before the entry, and returns it as a command.
   [[nodiscard]] command reach(const entry_view& entry, term_number term, std::int64_t time);
   void apply(const command& one);
+  void add_cost(std::uint64_t bytes, std::uint64_t& exempt_bytes);
   void evaluate(const entry_view& entry, const evaluate_entries& asked, entry_block_builder& out,
                 std::vector<entry_block>& more);
   [[nodiscard]] std::optional<request_name> name_of(const entry_view& request,
                                                     const session_table::stretch& next) const;
 
+  state_machine& origin_;
   std::unique_ptr<state_machine> fork_;
   const request_namer* namer_ = dynamic_cast<const request_namer*>(fork_.get()); ///< May be null.
   const fork_source* source_ = dynamic_cast<const fork_source*>(fork_.get());    ///< Likewise.
@@ -93,6 +98,8 @@ private:
   std::optional<instant> ends_at_;
   std::optional<duration> setup_time_;
   std::uint64_t cost_bytes_ = 0;
+  std::uint64_t exempt_of_fork_ = 0;  ///< A part of `cost_bytes_`.
+  std::uint64_t exempt_of_state_ = 0; ///< Likewise.
   bool is_spoiled_ = false;
 };
 

@@ -2,8 +2,8 @@
 /// Abandons a replica's snapshot, backups and exports when their copies are about to end the process.
 #pragma once
 
+#include "actors/applier/holder_search.hpp"
 #include "messages/allocation_meter.hpp"
-#include "messages/machine_visit.hpp"
 #include "messages/snapshots.hpp"
 #include "messages/view_holder.hpp"
 #include "troupe/state_machine.hpp"
@@ -14,7 +14,6 @@
 #include <memory>
 #include <string>
 #include <utility>
-#include <vector>
 
 namespace troupe {
 
@@ -63,25 +62,10 @@ private:
     std::unique_ptr<state_view> view_;
   };
 
-  struct holder_search final : machine_visitor {
-    void visit(state_machine& machine) override {
-      if (auto* holder = dynamic_cast<view_holder*>(&machine); holder != nullptr && holder->has_guarded_views())
-        guarded = holder;
-      if (auto* keeper = dynamic_cast<view_keeper*>(&machine))
-        keepers.push_back(keeper);
-      if (auto* composite = dynamic_cast<composite_machine*>(&machine))
-        composite->visit_parts(*this);
-    }
-
-    view_holder* guarded = nullptr; ///< Any that has guarded views.
-    std::vector<view_keeper*> keepers;
-  };
-
   void check(state_machine& machine) {
     constexpr std::uint64_t parts = 8; // The node's other groups allocate, too.
     unchecked_bytes_ = allocation_meter::portion_bytes;
-    holder_search search;
-    search.visit(machine);
+    const holder_search search{machine};
     if (search.guarded == nullptr)
       return;
     if (const auto left = search.guarded->memory_before(shortage::backups); left > 0) {

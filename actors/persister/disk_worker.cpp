@@ -1,6 +1,7 @@
 #include "actors/persister/disk_worker.hpp"
 
 #include "actors/persister/background_pace.hpp"
+#include "messages/drop_queue.hpp"
 #include "messages/snapshot_content.hpp"
 #include "persistence/errors.hpp"
 
@@ -129,12 +130,28 @@ private:
     if (jobs_.empty())
       return;
     const auto began = clock().now();
+    const bool was_freeing = !dropped_.empty();
+    advance_first_job();
+    if (!was_freeing)
+      free_dropped_later();
+    add_step(work_, began, clock().now());
+    arm();
+  }
+
+  void advance_first_job() {
+    const drop_queue::scope slice{dropped_}; // A view may be the last owner of all that was deleted meanwhile.
     auto job = std::move(jobs_.front());
     jobs_.pop_front();
     if (std::visit([this](auto& each) { return advance(each); }, job))
       jobs_.push_back(std::move(job));
-    add_step(work_, began, clock().now());
-    arm();
+  }
+
+  void free_dropped_later() {
+    if (!dropped_.empty())
+      send(this, carry_out_quietly{[this] {
+             dropped_.free_slice();
+             free_dropped_later();
+           }});
   }
 
   void arm() {
@@ -287,6 +304,7 @@ private:
 
   // The applier that waits for it decides what a failure means.
   void build(const carry_out_build& m) {
+    dropped_.free_all();
     state_built report;
     try {
       std::unique_ptr<snapshot_reader> source;
@@ -331,6 +349,7 @@ private:
   }
 
   fatal_handler on_fatal_;
+  drop_queue dropped_;
   std::deque<std::variant<writing, checking>> jobs_; ///< They take turns.
   std::map<group_id, receiving> receptions_;
   std::map<std::uint64_t, finishing> finishing_; ///< By ticket.

@@ -119,7 +119,8 @@ void memory(const info_writer& to) {
           std::to_string(static_cast<std::int64_t>(seen.resident) - static_cast<std::int64_t>(seen.used)));
   to.none({"mem_replication_backlog", "mem_clients_slaves", "mem_clients_normal", "mem_aof_buffer"});
   to.line("mem_allocator", allocator_name());
-  to.none({"active_defrag_running", "lazyfree_pending_objects", "lazyfreed_objects"});
+  to.line("lazyfree_pending_objects", stores.dropped_parts);
+  to.none({"active_defrag_running", "lazyfreed_objects"});
 }
 
 /// Every acknowledged write is on the disks of a majority. So tools see an RDB file that has just been saved.

@@ -96,7 +96,7 @@ constexpr metric_spec<metric_source> metric_specs[] = {
     {"importing", "persistence:importing", "1 while troupe import keeps the cluster read-only.",
      READ(s.node.stores.is_importing)},
 
-    {"memory_used_bytes", "memory:used_memory", "Allocated memory.", READ(s.memory().used)},
+    {"memory_used_bytes", "memory:used_memory", "The data and the known buffers.", READ(s.memory().used)},
     {"memory_resident_bytes", "memory:used_memory_rss", "Resident memory.", READ(s.memory().resident)},
     {"memory_data_bytes", "memory:used_memory_dataset", "The data, which the limit counts.",
      READ(s.node.stores.live_bytes)},

@@ -6,7 +6,6 @@
 #include "app/node/node_state.hpp"
 #include "app/node/process_memory.hpp"
 
-#include <algorithm>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,12 +18,10 @@ public:
   /// Both arguments must outlive it.
   metric_source(const node_status& status, const node_state& node) : status{status}, node{node} {}
 
-  /// Measures at the first call only: that takes longer the more memory is used.
+  /// Measures at the first call only.
   [[nodiscard]] const process_memory& memory() const {
-    if (!memory_) {
-      memory_ = read_process_memory();
-      memory_->used = std::max(memory_->used, node.stores.live_bytes); // Tools subtract these, which are an estimate.
-    }
+    if (!memory_)
+      memory_ = read_process_memory(node.stores.live_bytes + buffer_bytes());
     return *memory_;
   }
 
@@ -32,6 +29,10 @@ public:
   const node_state& node;
 
 private:
+  [[nodiscard]] std::uint64_t buffer_bytes() const {
+    return status.holders.sum() - status.holders.keys + node.stores.script_bytes + node.log_window_bytes;
+  }
+
   mutable std::optional<process_memory> memory_;
 };
 

@@ -1,4 +1,5 @@
 // SLOWLOG, LATENCY and MEMORY: the statistics of a node.
+#include "app/admin/metrics.hpp"
 #include "app/admin/node_call.hpp"
 #include "app/node/process_memory.hpp"
 #include "app/protocol/integer.hpp"
@@ -153,7 +154,7 @@ void memory_doctor(node_call& c) {
     return c.reply.verbatim("The system allows the process " + std::to_string(guard.measured().allowed >> 20)
                             + " MiB, and only " + std::to_string(guard.measured().left >> 20)
                             + " MiB are left. Delete keys, or give it more.\n");
-  const auto memory = read_process_memory();
+  const auto memory = metric_source{*c.status, c.node}.memory();
   constexpr std::uint64_t little = std::uint64_t{64} << 20;
   if (memory.resident > 2 * memory.used && memory.resident - memory.used > little)
     return c.reply.verbatim("The process holds " + std::to_string(memory.resident >> 20) + " MiB and uses "
@@ -165,7 +166,7 @@ void memory_doctor(node_call& c) {
 }
 
 void memory_stats(node_call& c) {
-  const auto memory = read_process_memory();
+  const auto memory = metric_source{*c.status, c.node}.memory();
   auto keys = std::uint64_t{0};
   for (const auto each : c.node.stores.keys)
     keys += each;
@@ -255,7 +256,8 @@ constexpr commands::command statistics_rows[] = {
     {.name = "latency|reset", .arity = -2, .flags = admin | noscript | loading | stale, .run = reset_latency,
      .tips = to_all_nodes | agg_sum},
     {.name = "memory", .arity = -2, .summary = "Show what keys and the process take up"},
-    {.name = "memory|doctor", .arity = 2, .run = memory_doctor, .tips = varying | to_all_shards | special_response},
+    {.name = "memory|doctor", .arity = 2, .flags = needs_status, .run = memory_doctor,
+     .tips = varying | to_all_shards | special_response},
     {.name = "memory|help", .arity = 2, .flags = loading | stale, .run = memory_help},
     {.name = "memory|malloc-stats", .arity = 2, .run = malloc_stats,
      .tips = varying | to_all_shards | special_response},

@@ -2,10 +2,12 @@
 /// Bounds the memory that a fork holds alone, while it runs a script, a transaction or another command.
 #pragma once
 
+#include "messages/drop_queue.hpp"
 #include "messages/fork_abandoned.hpp"
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <unordered_map>
 #include <utility>
 
@@ -48,6 +50,9 @@ public:
   /// Lets `grant` raise the budget by the bytes that it is asked for. The verdict is then this replica's alone.
   void extend_by(std::function<bool(std::uint64_t)> grant) { grant_ = std::move(grant); }
 
+  /// Lets a `drop_queue` take the fork's parts, which then count for longer. Only for a budget that gives no verdict.
+  void allow_slices() { frees_at_once_.reset(); }
+
   [[nodiscard]] bool is_spent() { return has_thrown_ || !fits(0); }
   /// Throws `fork_abandoned` unless `bytes` more would fit.
   void require(std::uint64_t bytes = 0) {
@@ -84,6 +89,7 @@ private:
 
   std::uint64_t most_bytes_;
   fork_budget* outer_;
+  std::optional<drop_queue::pause> frees_at_once_{std::in_place};
   std::function<bool(std::uint64_t)> grant_;
   std::uint64_t bytes_ = 0;
   std::unordered_map<const void*, std::uint64_t> parts_; ///< Never iterated.

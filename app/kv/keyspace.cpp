@@ -223,7 +223,7 @@ void keyspace::move_field_deadline(std::string_view key, std::int64_t from, std:
 
 bool keyspace::remove(std::string_view key, std::uint64_t hash) {
   end_value(key, hash);
-  if (!keys_.erase(key, hash, shared_->context.dropped))
+  if (!keys_.erase(key, hash))
     return false;
   note_change(key, hash);
   return true;
@@ -233,9 +233,9 @@ void keyspace::put_string(std::string_view key, std::uint64_t hash, std::string_
   const auto* ready = shared_->context.uploaded;
   if (ready != nullptr && ready->value().data() == value.data() && ready->value().size() == value.size()
       && ready->key() == key)
-    keys_.put_record(*ready, hash, shared_->context.dropped);
+    keys_.put_record(*ready, hash);
   else
-    keys_.put(key, hash, value, shared_->context.dropped);
+    keys_.put(key, hash, value);
 }
 
 void keyspace::put(std::string_view key, std::string_view value) {
@@ -290,7 +290,7 @@ void keyspace::place(record made, std::uint64_t hash) {
   add_deadline(made.deadline(), made.key());
   move_field_deadline(made.key(), 0, made.field_deadline());
   note_change(made.key(), hash);
-  keys_.put_record(std::move(made), hash, shared_->context.dropped);
+  keys_.put_record(std::move(made), hash);
 }
 
 bool keyspace::erase(std::string_view key) {

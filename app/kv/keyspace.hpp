@@ -77,8 +77,6 @@ struct apply_context {
   const record* uploaded = nullptr;
   /// The answers of the query, if they may share large values. Its reply is written to their `bytes`.
   answer_list* sharing = nullptr;
-  /// Where large strings go when they are replaced or erased. Null: they are freed at once.
-  dropped_strings* dropped = nullptr;
   /// Executes the scripts of the entry. Null if it has none.
   commands::script_runner* scripts = nullptr;
   bool is_in_script = false; ///< Only at the leader, so nothing but a reply may depend on it.

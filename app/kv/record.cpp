@@ -4,7 +4,10 @@
 #include "app/kv/hash.hpp"
 #include "app/kv/stream.hpp"
 #include "messages/allocation_meter.hpp"
+#include "messages/drop_queue.hpp"
 #include "troupe/assert.hpp"
+
+#include <sys/mman.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -48,6 +51,25 @@ std::size_t room_for_growing(std::size_t size) {
   return size + std::max(std::min(size / 2, page_bytes), size / 8);
 }
 
+/// Returns whether freeing a string at once would hold up clients.
+/// One that is changed in place will probably be copied again. Below 32 MiB, malloc keeps its pages for that.
+bool is_slow_to_free(const record_block& block, std::size_t bytes) {
+  return bytes >= std::size_t{block.is_raw ? 32U : 8U} << 20;
+}
+
+/// Returns the pages of the block's first `bytes` to the system, the last ones first. Then freeing it costs little.
+void free_in_slices(void* block, std::size_t bytes) {
+  drop_queue::drop([block, bytes] {
+    constexpr std::size_t step = drop_queue::slice_work * drop_queue::bytes_per_work;
+    drop_queue::spend(0, step);
+    if (bytes < 2 * step)
+      return std::free(block);
+    const auto rest = bytes - (reinterpret_cast<std::uintptr_t>(block) + bytes) % step - step;
+    (void)::madvise(static_cast<char*>(block) + rest, step, MADV_DONTNEED); // If it fails, `free` does the work.
+    free_in_slices(block, rest);
+  });
+}
+
 } // namespace
 
 void release(record_block* block) {
@@ -56,7 +78,12 @@ void release(record_block* block) {
   auto* part = reinterpret_cast<char*>(block + 1) + (block->has_deadline ? sizeof(std::int64_t) : 0);
   if (block->what != kind::string)
     with_type(block->what, [&]<class T>(T*) { std::destroy_at(reinterpret_cast<T*>(part)); });
+  const std::size_t bytes = block->what == kind::string ? reinterpret_cast<record::string_part*>(part)->value_bytes : 0;
+  const bool is_slow = is_slow_to_free(*block, bytes);
   block->~record_block();
+  if (is_slow && drop_queue::is_slicing()) [[unlikely]]
+    return free_in_slices(block, bytes);
+  drop_queue::spend(1, bytes);
   std::free(block);
 }
 
@@ -79,6 +106,10 @@ held<record_block> record::make(generation now, kind what, std::string_view key,
   if (budget != nullptr) [[unlikely]]
     budget->require(); // A string that grows frees its old record at once, so this one may pass the budget.
   auto* place = std::malloc(whole);
+  if (place == nullptr) [[unlikely]] {
+    drop_queue::finish_active();
+    place = std::malloc(whole);
+  }
   if (place == nullptr)
     throw std::bad_alloc{};
   allocation_meter::note(whole);

@@ -93,9 +93,6 @@ public:
   [[nodiscard]] std::string_view value() const { return {bytes() + block_->key_bytes, string().value_bytes}; }
   /// The same bytes for any thread, for as long as it likes. While they are held, a write to the string copies it.
   [[nodiscard]] shared_bytes shared_value() const;
-  /// Whether it is a string so large that freeing it at once would hold up clients.
-  [[nodiscard]] bool is_slow_to_free() const { return what() == kind::string && value().size() >= slow_to_free_bytes; }
-  static constexpr std::size_t slow_to_free_bytes = std::size_t{8} << 20;
   /// Whether no trie, view or reply holds it. Then none ever will, since only an owner can add one.
   [[nodiscard]] bool is_only_owner() const;
   /// Of any other kind: `T` is the one of values.hpp or stream.hpp that goes with `what`.
@@ -139,6 +136,8 @@ public:
   [[nodiscard]] record copied(generation now, std::string_view key) const;
 
 private:
+  friend void release(record_block* block);
+
   struct string_part {
     std::uint64_t sum; ///< The value's `words_sum`.
     std::uint32_t value_bytes;

@@ -2,6 +2,7 @@
 
 #include "app/kv/fork_budget.hpp"
 #include "app/kv/sequence_leaf.hpp"
+#include "messages/drop_queue.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -179,7 +180,7 @@ std::uint64_t erase_in(link& of, generation now, std::uint64_t from, std::uint64
 
 bool walk_in(const node& of, std::uint64_t place, item_test see) {
   if (of.is_leaf)
-    return walk_leaf(of, place, see);
+    return see(packed_items(of, place));
   const auto& mine = inner(of);
   for (std::size_t i = 0; i < mine.count; ++i) {
     if (place >= mine.children[i].size) {
@@ -271,10 +272,10 @@ private:
 void release(sequence_node* node) {
   if (auto* budget = fork_budget::active()) [[unlikely]]
     budget->remove(node);
-  if (node->is_leaf)
-    free_leaf(node);
-  else
-    delete static_cast<inner_node*>(node);
+  if (!node->is_leaf)
+    return drop_queue::drop([node] { delete static_cast<inner_node*>(node); });
+  drop_queue::spend(1, node->room);
+  free_leaf(node);
 }
 
 void append_ordered(std::string& out, std::uint64_t number) {
@@ -417,28 +418,42 @@ sequence sequence::copied(generation now) const {
   return copy;
 }
 
-std::uint64_t sequence::first_not_before(std::uint64_t rank, item_test is_before) const {
+template <class F>
+sequence::found sequence::find_by(std::uint64_t rank, item_test is_before, F find_in_leaf) const {
   if (!root_)
-    return 0;
+    return {};
   const auto* of = root_.get();
   std::uint64_t place = 0;
   while (!of->is_leaf) {
-    const auto& mine = inner(*of);
-    const auto begin = mine.children.begin();
-    const auto begins_before = [&](const inner_node::child_slot& each) {
-      return each.rank < rank || (each.rank == rank && is_before(first_item(*each.child)));
-    };
-    const auto behind = std::partition_point(begin, begin + mine.count, begins_before);
-    if (behind == begin)
-      return place;
-    for (auto each = begin; each != behind - 1; ++each)
-      place += each->size;
-    of = (behind - 1)->child.get();
+    const auto* child = inner(*of).children.data();
+    const auto* last = child + of->count - 1;
+    while (child != last && child[1].rank < rank) // Among so few, a binary search mispredicts more than it saves.
+      place += child++->size;
+    if (child != last && child[1].rank == rank) {
+      const auto* behind = std::partition_point(child + 1, last + 1, [&](const inner_node::child_slot& each) {
+        return each.rank == rank && is_before(first_item(*each.child));
+      });
+      while (child + 1 != behind)
+        place += child++->size;
+    }
+    of = child->child.get();
   }
-  return place + first_in_leaf(*of, rank, is_before);
+  const found within = find_in_leaf(*of);
+  place += within.place;
+  const bool begins_next_leaf = within.place == of->count && place < size();
+  return {place, begins_next_leaf ? at(place) : within.item};
 }
 
-bool sequence::walk(std::uint64_t place, item_test see) const {
+sequence::found sequence::find(std::uint64_t rank, item_test is_before) const {
+  return find_by(rank, is_before, [&](const node& leaf) { return first_in_leaf(leaf, rank, is_before); });
+}
+
+sequence::found sequence::find_number(std::uint64_t number) const {
+  const auto is_before = [](std::string_view) { return false; };
+  return find_by(number, is_before, [&](const node& leaf) { return first_number_in_leaf(leaf, number); });
+}
+
+bool sequence::walk_leaves(std::uint64_t place, item_test see) const {
   return place >= size() || walk_in(*root_, place, see);
 }
 

@@ -2,6 +2,7 @@
 
 #include "app/kv/fork_budget.hpp"
 #include "app/kv/hash.hpp"
+#include "messages/drop_queue.hpp"
 #include "messages/mutant.hpp"
 #include "troupe/assert.hpp"
 
@@ -82,6 +83,18 @@ struct leaf_node : trie_node {
 
 struct trie_branch : trie_node {
   explicit trie_branch(generation now) : trie_node{now, false} {}
+  trie_branch(const trie_branch&) = default;
+  ~trie_branch() {
+    if (count <= leaf_entries) // It has become a leaf, which shares the records.
+      return;
+    for (auto& child : children)
+      if (child.use_count() == 1)
+        drop_queue::drop([last = std::move(child)]() mutable {
+          drop_queue::spend(1);
+          last.reset();
+        });
+  }
+
   std::size_t count = 0;                                 // Entries beneath.
   std::array<std::shared_ptr<trie_node>, ways> children; // Nothing where there is no entry.
 };
@@ -177,21 +190,8 @@ const record* trie::find_record(std::string_view key, std::uint64_t hash) const 
   return slot ? &slot->entry : nullptr;
 }
 
-namespace {
-
-void note_dropped(const record& old, dropped_strings* dropped) {
-  if (dropped != nullptr)
-    dropped->offer(old);
-}
-
-} // namespace
-
-void trie::put(std::string_view key, std::uint64_t hash, std::string_view value, dropped_strings* dropped) {
-  change(key, hash, [&] { return record{now_, key, value}; },
-         [&](record& entry) {
-           note_dropped(entry, dropped); // With a second owner, `assign` makes a new record.
-           entry.assign(now_, value);
-         });
+void trie::put(std::string_view key, std::uint64_t hash, std::string_view value) {
+  change(key, hash, [&] { return record{now_, key, value}; }, [&](record& entry) { entry.assign(now_, value); });
 }
 
 void trie::append(std::string_view key, std::uint64_t hash, std::string_view suffix) {
@@ -208,12 +208,8 @@ void trie::write(std::string_view key, std::uint64_t hash, std::size_t at, std::
   change(key, hash, make, how);
 }
 
-void trie::put_record(record made, std::uint64_t hash, dropped_strings* dropped) {
-  change(made.key(), hash, [&] { return made; },
-         [&](record& entry) {
-           note_dropped(entry, dropped);
-           entry = made;
-         });
+void trie::put_record(record made, std::uint64_t hash) {
+  change(made.key(), hash, [&] { return made; }, [&](record& entry) { entry = made; });
 }
 
 void trie::set_deadline(std::string_view key, std::uint64_t hash, std::int64_t deadline) {
@@ -311,13 +307,12 @@ void trie::walk_from(std::uint64_t from, void* who, seen see) const {
   walk_node(*root_, 0, from, true, last, who, see);
 }
 
-bool trie::erase(std::string_view key, std::uint64_t hash, dropped_strings* dropped) {
+bool trie::erase(std::string_view key, std::uint64_t hash) {
   const auto* found = find_slot(root_.get(), hash, key);
   if (!found) // Known before a path is copied for nothing.
     return false;
   state_hash_ -= found->entry.state_hash(hash);
   live_bytes_ -= found->entry.live_bytes();
-  note_dropped(found->entry, dropped);
   auto* link = &root_;
   for (std::size_t depth = 0;; ++depth) {
     auto& node = writable(*link, now_);

@@ -2,7 +2,6 @@
 /// The map under the store: views of it cost nothing to take and stay as they were.
 #pragma once
 
-#include "app/kv/dropped_strings.hpp"
 #include "app/kv/hash.hpp"
 #include "app/kv/record.hpp"
 
@@ -50,11 +49,11 @@ public:
   /// What `key` stands for, whatever it is; `hash` is its `key_hash`. Null if there is nothing; valid until the next
   /// change.
   [[nodiscard]] const record* find_record(std::string_view key, std::uint64_t hash) const;
-  /// Sets a string that stays. This, `put_record` and `erase` offer the old record to `dropped`.
+  /// Sets a string that stays.
   void put(std::string_view key, std::string_view value) { put(key, key_hash(key), value); }
-  void put(std::string_view key, std::uint64_t hash, std::string_view value, dropped_strings* dropped = nullptr);
+  void put(std::string_view key, std::uint64_t hash, std::string_view value);
   /// Puts a record there, in the place of what there was. It must be a string, or of this generation.
-  void put_record(record made, std::uint64_t hash, dropped_strings* dropped = nullptr);
+  void put_record(record made, std::uint64_t hash);
   /// Of a key that is there.
   void set_deadline(std::string_view key, std::uint64_t hash, std::int64_t deadline);
 
@@ -69,7 +68,7 @@ public:
   void write(std::string_view key, std::uint64_t hash, std::size_t at, std::string_view part);
   /// Says whether it was there.
   bool erase(std::string_view key) { return erase(key, key_hash(key)); }
-  bool erase(std::string_view key, std::uint64_t hash, dropped_strings* dropped = nullptr);
+  bool erase(std::string_view key, std::uint64_t hash);
   void clear();
 
   /// Calls `see(hash, record, shares_hash)` in order of hashes from the first that is not less than `from`, until it

@@ -6,7 +6,6 @@
 #include <sys/resource.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cstdlib>
 #include <utility>
 
@@ -18,9 +17,6 @@ constexpr std::size_t large_borrowed_block = std::size_t{1} << 20;
 constexpr std::size_t small_borrowed_block = std::size_t{16} << 10;
 constexpr std::size_t trim_step_bytes = std::size_t{8} << 20;
 constexpr std::size_t most_blocks_per_step = 64;
-
-/// A statistic that other threads read. Nothing is ordered by it.
-std::atomic<std::uint64_t> all_borrowed_bytes{0};
 
 /// Returns a figure that rises when malloc takes more memory from the system.
 std::uint64_t sum_of_mappings() {
@@ -39,10 +35,6 @@ bool is_near_resource_limit() {
 }
 
 } // namespace
-
-std::uint64_t heap_trimmer::borrowed_bytes() {
-  return all_borrowed_bytes.load(std::memory_order_relaxed);
-}
 
 bool heap_trimmer::step(std::uint64_t needed_bytes) {
   if (block_bytes_ == 0) {
@@ -72,8 +64,6 @@ bool heap_trimmer::borrow() {
     block = std::malloc(block_bytes_);
     if (block == nullptr)
       return false;
-    own_bytes_ += block_bytes_;
-    all_borrowed_bytes.fetch_add(block_bytes_, std::memory_order_relaxed);
     give_back_pages({static_cast<const char*>(block), block_bytes_});
   }
   return sum_of_mappings() <= before;
@@ -82,7 +72,6 @@ bool heap_trimmer::borrow() {
 void heap_trimmer::return_blocks() {
   for (auto* block : std::exchange(blocks_, {}))
     std::free(block);
-  all_borrowed_bytes.fetch_sub(std::exchange(own_bytes_, 0), std::memory_order_relaxed);
   block_bytes_ = 0;
 }
 

@@ -22,8 +22,7 @@ public:
   /// `needed_bytes` is an estimate of the memory in use.
   bool step(std::uint64_t needed_bytes);
 
-  /// Returns what all trimmers of the process have borrowed. malloc counts it as in use.
-  [[nodiscard]] static std::uint64_t borrowed_bytes();
+  [[nodiscard]] std::size_t borrowed_blocks() const { return blocks_.size(); }
 
 private:
   [[nodiscard]] bool borrow();
@@ -31,7 +30,6 @@ private:
 
   std::vector<void*> blocks_;
   std::size_t block_bytes_ = 0; ///< 0 between rounds.
-  std::uint64_t own_bytes_ = 0;
 };
 
 } // namespace troupe::resp

@@ -20,7 +20,7 @@ std::int64_t system_memory::before(shortage stage) const {
 }
 
 // Deleted keys leave holes that the system still counts. New keys fit into them, unless the process grows on.
-void memory_guard::note(const system_memory& measured, std::int64_t data_bytes) {
+void memory_guard::note(const system_memory& measured, std::int64_t data_bytes, bool is_freeing) {
   measured_ = measured;
   most_stacks_ = std::max(most_stacks_, measured.stacks);
   const auto reserve_left = std::min(measured.left, measured.reserve());
@@ -29,7 +29,7 @@ void memory_guard::note(const system_memory& measured, std::int64_t data_bytes) 
     peak_bytes_ = data_bytes;
     reserve_then_ = reserve_left;
   }
-  freed_bytes_ = peak_bytes_ - data_bytes;
+  freed_bytes_ = is_freeing ? std::min(freed_bytes_, peak_bytes_ - data_bytes) : peak_bytes_ - data_bytes;
 }
 
 // The next burst could abandon the next snapshot, too, and the log would never shrink.

@@ -15,8 +15,9 @@ struct system_memory {
   std::int64_t allowed = 0; ///< The least of all the system's bounds. 0: there is no guard.
   std::int64_t left = 0;    ///< Until the first bound is reached.
   std::int64_t resident = 0;
-  duration took = {};      ///< To measure that.
-  std::int64_t stacks = 0; ///< The part of `allowed` that the threads' stacks take. Only resource limits count them.
+  duration took = {};       ///< To measure that.
+  std::int64_t stacks = 0;  ///< The part of `allowed` that the threads' stacks take. Only resource limits count them.
+  std::int64_t sockets = 0; ///< The kernel's socket buffers. Only cgroups count them.
 
   /// Returns the last bytes, which are kept for reads and deletions.
   [[nodiscard]] std::int64_t reserve() const;
@@ -26,8 +27,8 @@ struct system_memory {
 
 class memory_guard {
 public:
-  /// Takes a measurement, and the node's data at that time.
-  void note(const system_memory& measured, std::int64_t data_bytes);
+  /// Takes a measurement, and the node's data at that time. While `is_freeing`, deleted data give no new headroom.
+  void note(const system_memory& measured, std::int64_t data_bytes, bool is_freeing = false);
   /// Takes the state of the node's snapshots. After an abandoned one, writes are refused until the next has ended.
   void note_snapshots(bool has_abandoned_one, bool is_saving, instant now);
 

@@ -14,7 +14,6 @@
 #include "app/node/memory_guard.hpp"
 #include "app/node/memory_plan.hpp"
 #include "app/node/recent_requests.hpp"
-#include "app/node/release_queue.hpp"
 #include "app/node/repeated_output.hpp"
 #include "app/node/sentinel.hpp"
 #include "app/node/server_settings.hpp"
@@ -174,7 +173,6 @@ struct node_state {
   std::int64_t memory_margin = usual_memory_margin; ///< The simulator's is smaller.
   std::int64_t least_memory_limit = std::int64_t{4} << 20; ///< Likewise. A lower limit refuses all writes.
   memory_guard guard;
-  release_queue dropped;
   repeated_output repeated;
   std::uint64_t log_window_bytes = 0; ///< Of all its logs, as last reported.
 

@@ -1,7 +1,5 @@
 #include "app/node/process_memory.hpp"
 
-#include "app/node/heap_trimmer.hpp"
-
 #include <pthread.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -13,7 +11,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
-#include <limits>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -22,10 +19,6 @@
 #ifdef __GLIBC__
 #include <gnu/libc-version.h>
 #include <malloc.h>
-#endif
-
-#ifdef __SANITIZE_ADDRESS__
-extern "C" std::size_t __sanitizer_get_current_allocated_bytes();
 #endif
 
 namespace troupe::resp {
@@ -45,32 +38,6 @@ std::uint64_t resident_bytes() {
 }
 
 namespace {
-
-/// Returns the lowest limit in `file` of the cgroup at `path`, and of those above it.
-std::uint64_t limit_of_cgroups(const std::string& root, std::string path, const std::string& file) {
-  auto least = std::numeric_limits<std::uint64_t>::max();
-  for (;; path.resize(path.rfind('/'))) {
-    if (std::uint64_t bytes = 0; std::ifstream{(root + path).append("/").append(file)} >> bytes) // `max` is no number.
-      least = std::min(least, bytes);
-    if (path.find('/') == std::string::npos)
-      return least;
-  }
-}
-
-std::uint64_t limit_of_cgroups() {
-  constexpr std::string_view version_1 = ":memory:";
-  auto least = std::numeric_limits<std::uint64_t>::max();
-  std::ifstream own{"/proc/self/cgroup"};
-  for (std::string line; std::getline(own, line);)
-    if (line.starts_with("0::"))
-      least = std::min({least, limit_of_cgroups("/sys/fs/cgroup", line.substr(3), "memory.max"),
-                        limit_of_cgroups("/sys/fs/cgroup", line.substr(3), "memory.high")});
-    else if (const auto at = line.find(version_1); at != std::string::npos)
-      least = std::min(
-          least,
-          limit_of_cgroups("/sys/fs/cgroup/memory", line.substr(at + version_1.size()), "memory.limit_in_bytes"));
-  return least;
-}
 
 /// Returns nothing if the resource has no limit.
 std::optional<std::int64_t> limit_of_resource(decltype(RLIMIT_AS) resource) {
@@ -109,15 +76,9 @@ std::int64_t reusable_bytes(std::int64_t unmapped) {
   return std::min(sum, largest + std::max<std::int64_t>(unmapped, 0)) / 2;
 }
 
-#ifdef __SANITIZE_ADDRESS__
-std::uint64_t allocated_by(const struct mallinfo2&) {
-  return __sanitizer_get_current_allocated_bytes(); // The sanitizer replaces malloc.
-}
-#elif defined(__GLIBC__)
-std::uint64_t allocated_by(const struct mallinfo2& figures) {
-  const std::uint64_t all = figures.uordblks + figures.hblkhd;
-  return all - std::min(all, heap_trimmer::borrowed_bytes());
-}
+#ifdef __GLIBC__
+// The C++ runtime has allocated by now, and the heap is still quick to walk.
+const bool is_glibc_malloc_in_use = ::mallinfo2().arena != 0;
 #endif
 
 void advise_whole_pages(std::string_view within, int advice) {
@@ -140,17 +101,12 @@ std::int64_t thread_stack_bytes() {
   return static_cast<std::int64_t>(bytes);
 }
 
-std::uint64_t read_resident_bound() {
-  const auto machine =
-      static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  return std::min(machine, limit_of_cgroups());
-}
-
-system_memory read_system_memory(std::uint64_t resident_bound) {
+system_memory read_system_memory(const resident_bound& bound) {
   const auto mapped = read_mapped_memory();
-  system_memory memory{.allowed = static_cast<std::int64_t>(resident_bound),
-                       .resident = static_cast<std::int64_t>(mapped.resident)};
-  memory.left = memory.allowed - memory.resident + static_cast<std::int64_t>(mapped.of_files);
+  system_memory memory{.allowed = static_cast<std::int64_t>(bound.bytes),
+                       .resident = static_cast<std::int64_t>(mapped.resident),
+                       .sockets = read_socket_bytes(bound)};
+  memory.left = memory.allowed - memory.resident + static_cast<std::int64_t>(mapped.of_files) - memory.sockets;
   for (const auto& [resource, bytes] : {std::pair{RLIMIT_AS, mapped.all}, std::pair{RLIMIT_DATA, mapped.writable}})
     if (const auto limit = limit_of_resource(resource)) {
       const auto unmapped = *limit - static_cast<std::int64_t>(bytes);
@@ -180,27 +136,24 @@ void fit_allocator_to_limits() {
 #endif
 }
 
-process_memory read_process_memory() {
+process_memory read_process_memory(std::uint64_t counted_bytes) {
+  constexpr std::uint64_t bytes_of_idle_node = std::uint64_t{2} << 20;
   auto memory = process_memory{};
   const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
-  memory.resident = resident_bytes();
+  const auto mapped = read_mapped_memory();
+  memory.used = bytes_of_idle_node + counted_bytes;
+  memory.held = std::max(mapped.resident - mapped.of_files, memory.used);
+  memory.resident = mapped.resident;
   memory.machine = static_cast<std::uint64_t>(::sysconf(_SC_PHYS_PAGES)) * page;
   rusage usage{};
   (void)::getrusage(RUSAGE_SELF, &usage);
   memory.peak = std::max(static_cast<std::uint64_t>(usage.ru_maxrss) << 10, memory.resident);
-#ifdef __GLIBC__
-  const auto figures = ::mallinfo2();
-  memory.used = allocated_by(figures);
-  memory.held = figures.arena + figures.hblkhd;
-#endif
-  if (memory.used == 0)
-    memory.used = memory.held = memory.resident;
   return memory;
 }
 
 std::string allocator_name() {
 #ifdef __GLIBC__
-  if (static const bool is_in_use = allocated_by(::mallinfo2()) != 0; is_in_use)
+  if (is_glibc_malloc_in_use)
     return std::string{"glibc-"} + ::gnu_get_libc_version();
 #endif
   return "libc";

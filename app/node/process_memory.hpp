@@ -2,6 +2,7 @@
 /// The memory and processor time of the process, as the system and the allocator report them.
 #pragma once
 
+#include "app/node/cgroups.hpp"
 #include "app/node/memory_guard.hpp"
 
 #include <cstdint>
@@ -12,14 +13,15 @@ namespace troupe::resp {
 
 /// All sizes are in bytes.
 struct process_memory {
-  std::uint64_t used = 0;     ///< Allocated and not yet freed. With another allocator than glibc's: `resident`.
-  std::uint64_t held = 0;     ///< What malloc has obtained from the system.
+  std::uint64_t used = 0;     ///< An estimate of what is allocated.
+  std::uint64_t held = 0;     ///< Resident without the mapped files, and at least `used`.
   std::uint64_t resident = 0; ///< In memory, code and stacks included.
   std::uint64_t peak = 0;     ///< The highest resident size so far.
   std::uint64_t machine = 0;  ///< The machine's physical memory.
 };
 
-[[nodiscard]] process_memory read_process_memory();
+/// `counted_bytes` are the data and buffers that the node knows of. Asking malloc would visit each of its free blocks.
+[[nodiscard]] process_memory read_process_memory(std::uint64_t counted_bytes);
 
 /// What the process has mapped, in bytes.
 struct mapped_memory {
@@ -36,11 +38,8 @@ struct mapped_memory {
 /// Returns what a new thread maps for its stack.
 [[nodiscard]] std::int64_t thread_stack_bytes();
 
-/// Returns the most resident bytes that the machine and the process's cgroups allow.
-[[nodiscard]] std::uint64_t read_resident_bound();
-
-/// Compares the resident size with `resident_bound`, and the mapped size with the resource limits.
-[[nodiscard]] system_memory read_system_memory(std::uint64_t resident_bound = read_resident_bound());
+/// Compares the resident size and the sockets with `bound`, and the mapped size with the resource limits.
+[[nodiscard]] system_memory read_system_memory(const resident_bound& bound = read_resident_bound());
 
 /// The process's `memory_gauge`.
 [[nodiscard]] std::uint64_t memory_before(shortage stage);

@@ -123,7 +123,7 @@ bool memory_watch::note_shrinking(const memory_account& account) {
 
 void memory_watch::update_guard() {
   auto& guard = node_.guard;
-  guard.note(gauges_.measure_memory(), as_memory_size(node_.stores.live_bytes));
+  guard.note(gauges_.measure_memory(), as_memory_size(node_.stores.live_bytes), node_.stores.dropped_parts > 0);
   if (is_short_ == guard.has_reached(is_short_ ? shortage::caches : shortage::backups))
     return;
   is_short_ = !is_short_;

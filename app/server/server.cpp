@@ -238,6 +238,7 @@ void server::check_memory() {
   if (const auto due = is_short ? trims_.begin_anew(node_.now) : std::nullopt)
     timers_.set(timer_kind::trim, *due);
   clients_.check_shares(limit);
+  sweeps_.close_full_sockets();
   submissions_.limit_silent(limit != 0 ? buffer_share(limit) + buffer_margin_bytes : SIZE_MAX);
 }
 
@@ -248,6 +249,8 @@ memory_holders server::holders() const {
 }
 
 void server::trim_heap() {
+  if (node_.stores.dropped_parts > 0) // Half-freed data leave many holes, and hardly a whole page.
+    return timers_.set(timer_kind::trim, node_.now + std::chrono::milliseconds{100});
   const auto took = gauges_.trim_heap(holders().sum());
   if (!took)
     timers_.set(timer_kind::trim, node_.now + trim_schedule::between_steps);
@@ -303,11 +306,6 @@ void server::fire(const timers::timer& due) {
   case timer_kind::reports: return deliver_reports();
   case timer_kind::pause: return resume_paused();
   case timer_kind::batch: return; // The step ends by submitting.
-  case timer_kind::release:
-    give_back_pages(node_.dropped.step(node_.now));
-    if (const auto next = node_.dropped.due())
-      timers_.set(timer_kind::release, *next);
-    return;
   case timer_kind::client:
     auto& one = *clients_.touch(due.client);
     one.timer.reset();
@@ -557,13 +555,6 @@ void server::handle(store_id store, const commands::waiters_changed& change) {
   for (const auto& each : change.waiters)
     if (each.home.node == node_.home.node)
       notify(each.client, pending_command::waiter_changed{&each});
-}
-
-void server::handle(store_id /*store*/, const commands::strings_dropped& dropped) {
-  for (const auto& each : dropped.strings)
-    node_.dropped.add(each, node_.now);
-  if (const auto due = node_.dropped.due())
-    timers_.set(timer_kind::release, *due);
 }
 
 void server::handle(store_id /*store*/, const commands::account_changed& change) {

@@ -127,7 +127,6 @@ private:
   void handle(store_id store, commands::state_replaced);
   void handle(store_id, const commands::keys_changed& change);
   void handle(store_id store, const commands::waiters_changed& change);
-  void handle(store_id, const commands::strings_dropped& dropped);
   void handle(store_id store, commands::entry_due due) { upkeep_.set_due(store, due.unix_time); }
   void handle(store_id, const commands::account_changed& change);
   void handle(store_id, commands::scripts_changed counts);
@@ -206,7 +205,7 @@ private:
   shard_watch shards_{node_, upkeep_, out_};
   report_watch reports_{node_, timers_, submissions_, out_};
   client_registry clients_{limits_, gauges_, node_, timers_, log_, out_};
-  client_sweeps sweeps_{node_, clients_, timers_};
+  client_sweeps sweeps_{node_, clients_, timers_, gauges_};
   client_connection* receiver_ = nullptr;    ///< Of the last outcome, until it is resumed.
   commands::replica_options stores_options_; ///< As last sent.
   instant rate_counted_at_;                  ///< When calls per second were last counted.

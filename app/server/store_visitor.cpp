@@ -34,6 +34,7 @@ private:
 } // namespace
 
 void store_visitor::visit(state_machine& machine) {
+  found.dropped_parts = dropped_parts;
   if (auto* keeper = sheds_backups ? dynamic_cast<view_keeper*>(&machine) : nullptr)
     keeper->drop_views();
   if (auto* store = dynamic_cast<kv::store*>(&machine)) {

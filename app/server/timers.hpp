@@ -17,7 +17,6 @@ enum class timer_kind : std::uint8_t {
   tick,          ///< A store may need an entry that moves its time.
   client,        ///< A pending command, or a pause in a large value. One for each client.
   departure,     ///< The entries that clients are gone are submitted again.
-  release,       ///< The next pages of a dropped string are freed.
   users,         ///< The leader is asked for the users again.
   batch,         ///< A small batch has waited long enough.
   no_master,     ///< The node has had no leader for `sentinel::timeout`.

@@ -3,7 +3,6 @@
 #pragma once
 
 #include "app/kv/cluster_settings.hpp"
-#include "app/kv/dropped_strings.hpp"
 #include "app/kv/message_feed.hpp"
 #include "app/protocol/slots.hpp"
 #include "app/store/change_reports.hpp"
@@ -42,11 +41,6 @@ struct keys_changed {
 /// These blocked clients were served or left their queue. Their nodes have to ask for the reply.
 struct waiters_changed {
   std::vector<waiter_id> waiters;
-};
-
-/// The store has dropped large strings. The node frees them in steps.
-struct strings_dropped {
-  std::vector<kv::dropped_string> strings;
 };
 
 /// The store needs an entry from `unix_time` on, in milliseconds: keys expire, or elements go back. 0: it needs none.
@@ -91,11 +85,11 @@ struct script_limit_hit {
 };
 
 using replica_event = std::variant<marks_changed, users_changed, state_replaced, keys_changed, waiters_changed,
-                                   strings_dropped, entry_due, settings_changed, messages_published, scripts_changed,
-                                   script_limit_hit, account_changed, shard_reported>;
+                                   entry_due, settings_changed, messages_published, scripts_changed, script_limit_hit,
+                                   account_changed, shard_reported>;
 
 /// The events of the entries that one store has applied together, in the order of `replica_event`.
-/// A shard reports only `waiters_changed`, `strings_dropped`, `entry_due`, `account_changed` and `shard_reported`.
+/// A shard reports only `waiters_changed`, `entry_due`, `account_changed` and `shard_reported`.
 struct replica_events : std::vector<replica_event> {
   using vector::vector;
   store_id store = root_store;

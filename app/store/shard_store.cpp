@@ -133,8 +133,8 @@ private:
       if (std::holds_alternative<commands::state_replaced>(each))
         break;
       const auto* changed = std::get_if<commands::account_changed>(&each);
-      const bool is_for_all = std::holds_alternative<commands::strings_dropped>(each)
-          || (changed != nullptr && changed->account.limits.reserve == 0); // Each voter measures its memory.
+      const bool is_for_all =
+          changed != nullptr && changed->account.limits.reserve == 0; // Each voter measures its memory.
       const bool is_news =
           (std::holds_alternative<commands::waiters_changed>(each) && !TROUPE_MUTANT(served_clients_not_reported))
           || std::holds_alternative<commands::entry_due>(each) || changed != nullptr;

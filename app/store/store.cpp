@@ -28,6 +28,21 @@ constexpr std::uint64_t most_sessions_ended_by_entry = 20;
 /// A tip that has copied so much ends anyway. So it need not finish its entry.
 constexpr std::uint64_t most_copied_by_tip = std::uint64_t{16} << 20;
 
+/// Extends that bound by the largest copy, if the process has memory to spare. So does `speculative_state`.
+struct largest_copy_grant {
+  bool operator()(std::uint64_t bytes) {
+    const auto largest = allocation_meter::largest_bytes();
+    if (largest > most_bytes && of.memory_before(shortage::caches) > 2 * largest)
+      most_bytes = largest;
+    granted_bytes += bytes;
+    return granted_bytes <= most_bytes;
+  }
+
+  const store& of;
+  std::uint64_t most_bytes = 0;
+  std::uint64_t granted_bytes = 0;
+};
+
 /// Returns whether release 0.1 cannot read entries with this code.
 bool is_new_form(opcode code) {
   return code == opcode::ask || (code >= opcode::call && code <= opcode::subscriptions);
@@ -47,7 +62,6 @@ void store::begin_entries() {
     separate_from_forks();
   all_.context().limits = options_.encodings;
   all_.context().keys = notify_keys_ ? &keys_ : nullptr;
-  all_.context().dropped = listeners_.notify ? &dropped_ : nullptr;
   all_.context().feed = listeners_.notify ? &feed_ : nullptr;
   all_.context().is_shard = listeners_.role == store_listeners::shard;
   all_.context().reads = reads_.get();
@@ -147,9 +161,12 @@ inline void store::end_entry() {
 std::size_t store::apply(std::span<const command> commands, answer_list& answers) {
   std::size_t applied = 0;
   const allocation_meter allocated;
+  largest_copy_grant grant{*this};
   std::optional<fork_budget> budget;
-  if (is_fork_ && account_->is_set) [[unlikely]]
-    budget.emplace(most_copied_by_tip);
+  if (is_fork_ && account_->is_set) [[unlikely]] {
+    budget.emplace(most_copied_by_tip).extend_by(std::ref(grant));
+    budget->allow_slices();
+  }
   begin_entries();
   while (applied < commands.size() && !answers.is_full() && !allocated.is_portion_full()) {
     if (applied % trie_prefetch::most_keys == 0 && applied + 1 < commands.size()) // One lookup overlaps with none.
@@ -266,7 +283,6 @@ void store::end_entries() {
   account_ = &state_.account;
   all_.context().account = nullptr;
   all_.context().most_live_bytes = apply_context::no_bound;
-  all_.context().dropped = nullptr;
   all_.context().feed = nullptr;
   all_.context().events = nullptr;
   all_.context().keys = nullptr;
@@ -378,9 +394,6 @@ void store::report_events(bool is_new_state) {
     events.emplace_back(commands::state_replaced{});
   if (auto waiters = state_.waiting.take_changed(); !waiters.empty())
     events.emplace_back(commands::waiters_changed{std::move(waiters)});
-  // A deletion gives its room back at once. So a node with little memory cannot free its strings later.
-  if (auto strings = dropped_.take(); !strings.empty() && (!listeners_.memory_before || memory_before(shortage::caches) > 2 * dropped_strings::most_bytes))
-    events.emplace_back(commands::strings_dropped{std::move(strings)});
   const auto due = state_.next_due();
   if (due != reported_due_ && (reported_due_ <= all_.clock().now || (due != 0 && due < reported_due_)))
     events.emplace_back(commands::entry_due{reported_due_ = due});

@@ -116,7 +116,9 @@ public:
   [[nodiscard]] bool has_guarded_views() const override {
     return listeners_.memory_before && (is_saving() || !backups_.is_empty());
   }
-  [[nodiscard]] std::uint64_t memory_before(shortage stage) const override { return listeners_.memory_before(stage); }
+  [[nodiscard]] std::uint64_t memory_before(shortage stage) const override {
+    return listeners_.memory_before ? listeners_.memory_before(stage) : UINT64_MAX;
+  }
   void drop_views() override { backups_.drop_all(); }
   void note_abandoned_snapshot() override { has_abandoned_snapshot_ = true; }
   /// See `script_engine::trim`.
@@ -182,7 +184,6 @@ private:
   std::uint64_t reported_users_ = 0;                               ///< Their version.
   std::uint64_t reported_scripts_ = 0;                             ///< Their hash.
   key_log keys_;                                                   ///< Not reported yet.
-  dropped_strings dropped_;                                        ///< Not reported yet.
   std::string events_;                                             ///< A shard's keyspace events. Not reported yet.
   message_feed feed_;                                              ///< Not reported yet.
   std::shared_ptr<read_log> reads_ = std::make_shared<read_log>(); ///< A fork shares it.

@@ -47,6 +47,7 @@ struct store_statistics {
 
   std::uint64_t blocking_keys = 0;       ///< Keys that clients are blocked on.
   std::uint64_t group_blocking_keys = 0; ///< Those among them with a blocked XREADGROUP.
+  std::uint64_t dropped_parts = 0;       ///< Of data that the appliers have yet to free.
 };
 
 /// Nothing that is replicated depends on these.

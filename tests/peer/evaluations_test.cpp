@@ -19,7 +19,7 @@ struct scribe final : state_machine, view_holder {
     if (commands.front().content == "abandon")
       throw fork_abandoned{};
     if (commands.front().content == "copy") {
-      allocation_meter::note(speculative_state::most_cost_bytes / 2 + 1);
+      allocation_meter::note(copy_bytes);
       ++*copies;
       had_dropped_views_in_command = has_dropped_views;
     }
@@ -38,12 +38,14 @@ struct scribe final : state_machine, view_holder {
     return {.content = limits.mark == request_mark::earlier ? "no" : std::string{result}, .may_split = true};
   }
   [[nodiscard]] bool has_guarded_views() const override { return true; }
-  [[nodiscard]] std::uint64_t memory_before(shortage stage) const override { return stage > reached ? 1 : 0; }
+  [[nodiscard]] std::uint64_t memory_before(shortage stage) const override { return stage > reached ? spare_bytes : 0; }
   void note_abandoned_snapshot() override {}
   [[nodiscard]] state_size measure_state() const override { return size; }
   void drop_views() override { has_dropped_views = true; }
 
   state_size size;
+  std::uint64_t copy_bytes = speculative_state::most_cost_bytes / 2 + 1;
+  std::uint64_t spare_bytes = 1;
   shortage reached = shortage::none;
   bool has_dropped_views = false;
   bool had_dropped_views_in_command = false;
@@ -179,6 +181,34 @@ TEST_CASE_FIXTURE(scribe_applier, "A tip ends once the state has allocated much"
   CHECK(machine->copies.use_count() == 2);
   apply(1, command_of("copy"));
   CHECK(machine->copies.use_count() == 1);
+}
+
+TEST_CASE_FIXTURE(scribe_applier, "A tip outlives one large copy on each side, if memory is spare") {
+  machine->copy_bytes = speculative_state::most_cost_bytes + 1;
+  machine->spare_bytes = 3 * machine->copy_bytes;
+  entry_block_builder commands;
+  commands.add(entry_kind::command, "copy");
+  commands.add(entry_kind::command, "?a");
+  const auto block = commands.take();
+  const auto result = evaluate(1, block);
+  CHECK(result.block.count == 2);
+  apply(1, result.block);
+  CHECK(machine->copies.use_count() == 2);
+  apply(1, command_of("copy"));
+  CHECK(machine->copies.use_count() == 1);
+  machine->spare_bytes = machine->copy_bytes;
+  CHECK(evaluate(1, block).block.count == 1);
+}
+
+TEST_CASE("Requests are dense if each of their forks would copy a large value") {
+  for (const std::uint64_t bytes : {0, 20'000'000}) {
+    speculation_policy policy;
+    for (int block = 0; block < 10; ++block) {
+      policy.note_block({}, instant{} + block * 20ms);
+      policy.note_large_copy(bytes);
+    }
+    CHECK(policy.is_dense() == (bytes > 0));
+  }
 }
 
 TEST_CASE_FIXTURE(scribe_applier, "A tip that has allocated much ends within its block") {

@@ -20,9 +20,10 @@ constexpr std::size_t place_bytes = 24;
 
 template <class T>
 std::uint64_t rows_bytes(const kv::record& of) {
+  constexpr std::uint64_t most_walked_bytes = std::uint64_t{1} << 20; // Beyond that, an estimate saves the walk.
   std::uint64_t sum = sizeof(T);
   for (const auto& each : of.as<T>().rows())
-    sum += each.memory_bytes();
+    sum += each.live_bytes() > most_walked_bytes ? each.live_bytes() : each.memory_bytes();
   return sum;
 }
 

@@ -148,7 +148,7 @@ TEST_CASE("A round of trimming ends, and returns all that it has borrowed") {
   heap_trimmer trimmer;
   for (int steps = 0; trimmer.step(0); ++steps)
     REQUIRE(steps < 10'000);
-  CHECK(heap_trimmer::borrowed_bytes() == 0);
+  CHECK(trimmer.borrowed_blocks() == 0);
 }
 
 TEST_CASE("Near a resource limit, trimming borrows nothing that writers may need") {

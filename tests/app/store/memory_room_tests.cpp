@@ -1,7 +1,6 @@
 // Live bytes, and the room that writes take them from: in a store, and in a data group.
 #include "actors/shards/group/hosted_shard.hpp"
 #include "app/commands/growth.hpp"
-#include "app/node/process_memory.hpp"
 #include "app/store/memory_entry.hpp"
 #include "app/store/shard_store.hpp"
 #include "app/store/transaction.hpp"
@@ -12,6 +11,8 @@
 #include "tests/shards/plain_group.hpp"
 #include "troupe/dice.hpp"
 
+#include <malloc.h>
+
 namespace troupe::memory_room_tests {
 
 namespace {
@@ -19,6 +20,11 @@ namespace {
 using words = std::vector<std::string>;
 
 constexpr std::int64_t kib = 1024;
+
+std::size_t allocated_bytes() {
+  const auto figures = ::mallinfo2();
+  return figures.uordblks + figures.hblkhd;
+}
 
 std::string embedded(const words& arguments) {
   std::string call;
@@ -136,13 +142,12 @@ TEST_CASE("After churn, each type takes at most one and a half times its live by
       };
       constexpr std::uint64_t count = 10'000;
       dice chance{1};
-      const auto before = resp::read_process_memory().used;
+      const auto before = allocated_bytes();
       for (std::uint64_t number = 0; number < count; ++number)
         run(churn.first, number);
       for (std::uint64_t step = 0; step < 2 * count; ++step)
         run(churn.second, chance.below(count));
-      const auto ratio =
-          static_cast<double>(resp::read_process_memory().used - before) / static_cast<double>(one.live() + 65'536);
+      const auto ratio = static_cast<double>(allocated_bytes() - before) / static_cast<double>(one.live() + 65'536);
       CHECK_MESSAGE(ratio <= 1.5, churn.first[0], " ", churn.first[1], " of ", value_bytes, " bytes");
     }
 }
@@ -427,6 +432,25 @@ TEST_CASE("A store copies for a fork only if that outlives its next entry") {
   CHECK(one.ask({"INCR", "a"}) == ":3\r\n");
   CHECK(apply_to(*speculative, one.index, call({"INCRBY", "a", "5"})) == ":7\r\n");
   CHECK(one.ask({"INCR", "a"}) == ":4\r\n");
+}
+
+TEST_CASE("A tip copies one large string within an entry, if memory is spare") {
+  std::uint64_t spare_bytes = std::uint64_t{1} << 30;
+  kv::store store{{.notify = {}, .memory_before = [&](shortage) { return spare_bytes; }}};
+  apply_to(store, 1, call(string_of("a", 17 * kib * kib)));
+  apply_to(store, 2, call(string_of("b", 17 * kib * kib)));
+  apply_to(store, 3, commands::memory_entry(0, limits_of(kib * kib * kib)));
+  const auto change = [&](const std::string& second) {
+    const auto content = transaction({{"SETBIT", "a", "0", "1"}, {"SETBIT", second, "0", "1"}, {"SET", "k", "v"}});
+    const command one{log_index{4}, term_number{1}, 1'000'000, 0, content, 3};
+    answer_list answers;
+    static_cast<void>(store.fork()->apply({&one, 1}, answers));
+    return answers.bytes;
+  };
+  CHECK(change("a") == "*3\r\n:0\r\n:1\r\n+OK\r\n");
+  CHECK_THROWS_AS(change("b"), fork_abandoned);
+  spare_bytes = 0;
+  CHECK_THROWS_AS(change("a"), fork_abandoned);
 }
 
 TEST_CASE("A tip gives up a command that would copy much of a collection") {
