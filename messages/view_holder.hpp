@@ -25,6 +25,12 @@ public:
   [[nodiscard]] virtual std::uint64_t memory_before(shortage stage) const = 0;
   /// The applier has abandoned the replica's snapshot.
   virtual void note_abandoned_snapshot() = 0;
+
+  /// Removes the data that a snapshot is about to replace, and returns their size.
+  /// Nothing reads, changes or saves the state until that snapshot has taken its place.
+  virtual std::uint64_t drop_data() { return 0; }
+  /// Returns the process's free pages to the system, through the caller's `drop_queue`.
+  virtual void return_free_pages() {}
 };
 
 } // namespace troupe

@@ -51,7 +51,8 @@ applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_m
 // After 5 ms, or 4 MiB of answers, other actors get the thread. For one command that takes longer, see `compute`.
 void applier_core::handle(work_on) try {
   drops_.advance(*machine_);
-  const bool only_frees = work_.empty();
+  const bool only_frees =
+      work_.empty() || (drops_.is_freeing() && std::holds_alternative<load_snapshot>(work_.front()));
   waits_ = waits_for_time_slice_ = out_.yields = only_frees || now_ - time_slice_.began >= std::chrono::milliseconds{5}
       || time_slice_.answer_bytes >= std::size_t{4} << 20;
   if (!waits_)
@@ -500,13 +501,13 @@ void applier_core::advance(take_state_view request) {
   work_.pop_front();
 }
 
-// The disk worker builds the state beside the present one. All work after it waits.
+// The disk worker builds the state. All work after it waits, so nothing sees a state that was cleared for it.
 void applier_core::advance(const load_snapshot& request) {
   speculative_.reset();
   if (on_disk_ && request.what.at.index <= resumed())
     return finish_front();
   if (!built_.state) {
-    waits_ = !skip_to_newest_snapshot();
+    waits_ = !skip_to_newest_snapshot() && !views_.clear_for_snapshot(*machine_);
     if (waits_)
       out_.build = {group_, request.what, machine_};
     return;
@@ -551,11 +552,20 @@ void applier_core::receive_part(std::shared_ptr<built_state> part) {
     waits_ = false;
 }
 
+// Visits move behind that snapshot, because the state may be cleared already.
 bool applier_core::skip_to_newest_snapshot() {
   const auto is_snapshot = [](const work& each) { return std::holds_alternative<load_snapshot>(each); };
   const auto before = work_.rend() - std::find_if(work_.rbegin(), work_.rend(), is_snapshot) - 1;
+  std::vector<visit_machines> visits;
   for (auto left = before; left > 0; --left)
-    abandon_front(refusal::not_ready);
+    if (auto* visit = std::get_if<visit_machines>(&work_.front())) {
+      visits.push_back(std::move(*visit));
+      work_.pop_front();
+    } else {
+      abandon_front(refusal::not_ready);
+    }
+  for (; !visits.empty(); visits.pop_back())
+    work_.emplace(work_.begin() + 1, std::move(visits.back()));
   return before > 0;
 }
 
@@ -574,8 +584,6 @@ void applier_core::abandon_front(refusal for_queries) {
   } else if (std::holds_alternative<evaluation_workload>(work_.front())) {
     out_.to_peer.emplace_back(entries_evaluated{});
   } else if (const auto* visit = std::get_if<visit_machines>(&work_.front())) {
-    if (for_queries != refusal::stopped) // Then a state may be being built.
-      visit->visitor->visit(*machine_);
     out_.visits.push_back(*visit);
   }
   work_.pop_front();

@@ -1,5 +1,6 @@
 /// \file
-/// Abandons a replica's snapshot, backups and exports when their copies are about to end the process.
+/// Abandons a replica's snapshot, backups and exports when their copies are about to end the process,
+/// or when a received snapshot needs their memory.
 #pragma once
 
 #include "actors/applier/holder_search.hpp"
@@ -45,6 +46,30 @@ public:
       check(machine);
   }
 
+  /// Does the next step of freeing a state that a snapshot will replace. Returns false once none is left.
+  /// Between the steps, the caller must await the release, and empty its `drop_queue`.
+  [[nodiscard]] bool clear_for_snapshot(state_machine& machine) {
+    constexpr std::uint64_t least_returned_bytes = std::uint64_t{8} << 20;
+    const holder_search search{machine};
+    if (search.holders.empty()) // It serves until the new state takes its place: see `state_machine::build`.
+      return false;
+    for (auto* each : search.keepers)
+      each->drop_views();
+    if (send_ && !snapshot_.expired()) {
+      abandon_snapshot();
+      return true;
+    }
+    const auto before = cleared_bytes_;
+    for (auto* each : search.holders)
+      cleared_bytes_ += each->drop_data();
+    if (cleared_bytes_ > before)
+      return true;
+    if (std::exchange(cleared_bytes_, 0) < least_returned_bytes)
+      return false;
+    search.holders.front()->return_free_pages(); // Another thread builds the state, and has its own malloc arena.
+    return true;
+  }
+
 private:
   /// Only the disk worker calls it.
   class guarded_view final : public state_view {
@@ -79,7 +104,12 @@ private:
         || search.guarded->memory_before(is_retry_ ? shortage::critical : shortage::snapshot) > 0)
       return;
     search.guarded->note_abandoned_snapshot();
-    awaits_release_ = has_abandoned_ = true;
+    has_abandoned_ = true;
+    abandon_snapshot();
+  }
+
+  void abandon_snapshot() {
+    awaits_release_ = true;
     send_([abandoned = std::exchange(snapshot_, {})] {
       if (const auto view = abandoned.lock())
         view->abandon();
@@ -91,6 +121,7 @@ private:
   bool has_abandoned_ = false; ///< The last snapshot was abandoned.
   bool is_retry_ = false;      ///< The snapshot before the last was abandoned.
   bool awaits_release_ = false;
+  std::uint64_t cleared_bytes_ = 0; ///< Dropped for a snapshot. Their pages are not returned yet.
   std::uint64_t unchecked_bytes_ = allocation_meter::portion_bytes; ///< May be allocated before the next check.
 };
 

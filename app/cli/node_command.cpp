@@ -13,6 +13,7 @@
 #include "app/cli/node/stored_limit.hpp"
 #include "app/cli/stop_signals.hpp"
 #include "app/http/service.hpp"
+#include "app/node/heap_trimmer.hpp"
 #include "app/node/process_memory.hpp"
 #include "app/server/node_stores.hpp"
 #include "app/server/socket_gateway.hpp"
@@ -348,7 +349,8 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
       system,
       placement::io,
       {.log = log_for_script, .processor_time = scripts::thread_processor_time, .is_sharded = settings.is_sharded},
-      settings.has_memory_backstop ? &resp::memory_before : nullptr};
+      settings.has_memory_backstop ? &resp::memory_before : nullptr,
+      &resp::trim_heap_in_slices};
   if (settings.is_sharded)
     options.shards = sharding::setup{{.shards = shard_count,
                                       .replicas = static_cast<std::uint32_t>(settings.replicas),
@@ -437,6 +439,8 @@ exit_code run_node(node_settings settings, const configuration_reader& read_agai
     leave(false, settings.logs_as);
   } catch (const storage_error& fault) {
     code = exit_code::bad_data;
+    words = with_remedy(fault, settings);
+  } catch (const io_error& fault) {
     words = with_remedy(fault, settings);
   } catch (const join_error& fault) {
     code = fault.code;

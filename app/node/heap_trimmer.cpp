@@ -2,11 +2,13 @@
 
 #include "app/node/process_memory.hpp"
 #include "app/node/spare_memory.hpp"
+#include "messages/drop_queue.hpp"
 
 #include <sys/resource.h>
 
 #include <algorithm>
 #include <cstdlib>
+#include <memory>
 #include <utility>
 
 namespace troupe::resp {
@@ -34,7 +36,19 @@ bool is_near_resource_limit() {
   return exceeds_half(RLIMIT_AS, mapped.all) || exceeds_half(RLIMIT_DATA, mapped.writable);
 }
 
+void queue_next_step(const std::shared_ptr<heap_trimmer>& trimmer) {
+  drop_queue::drop([trimmer] {
+    drop_queue::spend(drop_queue::slice_work);
+    if (trimmer->step(0))
+      queue_next_step(trimmer);
+  });
+}
+
 } // namespace
+
+void trim_heap_in_slices() {
+  queue_next_step(std::make_shared<heap_trimmer>());
+}
 
 bool heap_trimmer::step(std::uint64_t needed_bytes) {
   if (block_bytes_ == 0) {

@@ -32,4 +32,7 @@ private:
   std::size_t block_bytes_ = 0; ///< 0 between rounds.
 };
 
+/// Runs one round. Each step takes a slice of the calling thread's `drop_queue`.
+void trim_heap_in_slices();
+
 } // namespace troupe::resp

@@ -20,7 +20,7 @@ commands::script_engine& engine_of_thread(const std::shared_ptr<const scripts::e
 } // namespace
 
 node_stores::node_stores(caf::actor_system& system, placement gateway_at, scripts::engine_options lua,
-                         const memory_gauge& memory_before)
+                         const memory_gauge& memory_before, void (*return_free_pages)())
     : relay_{spawn_replica_relay(system, gateway_at)} {
   lua.on_limit = [notify = notifier_of(relay_)](std::string_view user, std::string_view script,
                                                 std::string_view error) {
@@ -29,13 +29,13 @@ node_stores::node_stores(caf::actor_system& system, placement gateway_at, script
   const auto role = lua.is_sharded ? kv::store_listeners::root : kv::store_listeners::whole;
   root_ = std::make_shared<kv::store>(kv::store_listeners{notifier_of(relay_), true,
                                                           scripts::make_lua_engine(all_commands(lua.is_sharded), lua),
-                                                          role, memory_before, promised_});
+                                                          role, memory_before, promised_, return_free_pages});
   if (!lua.is_sharded)
     return;
   const auto engine = [own = std::make_shared<const scripts::engine_options>(lua)]() -> commands::script_engine& {
     return engine_of_thread(own);
   };
-  shards_ = kv::make_shard_factory({notifier_of(relay_), engine, memory_before, promised_});
+  shards_ = kv::make_shard_factory({notifier_of(relay_), engine, memory_before, promised_, return_free_pages});
 }
 
 // Nobody else ends the relay, and a start that fails waits for all actors.

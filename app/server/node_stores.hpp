@@ -15,9 +15,9 @@ namespace troupe::resp {
 class node_stores {
 public:
   /// Fills in `lua.on_limit` itself. `lua.is_sharded` says whether the node is sharded.
-  /// For `memory_before`, see `kv::store_listeners`.
+  /// For `memory_before` and `return_free_pages`, see `kv::store_listeners`.
   node_stores(caf::actor_system& system, placement gateway_at, scripts::engine_options lua,
-              const memory_gauge& memory_before = {});
+              const memory_gauge& memory_before = {}, void (*return_free_pages)() = nullptr);
   node_stores(const node_stores&) = delete;
   node_stores& operator=(const node_stores&) = delete;
   ~node_stores();

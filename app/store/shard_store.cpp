@@ -60,9 +60,9 @@ public:
   shard_store(shard_id id, const std::shared_ptr<const shard_listeners>& listeners)
       : id_{static_cast<store_id>(id)},
         listeners_{listeners}, engine_{listeners->scripts ? std::make_shared<attaching_engine>(listeners) : nullptr},
-        store_{std::make_unique<store>(
-            store_listeners{[this](const commands::replica_events& events) { report(events); }, true, engine_,
-                            store_listeners::shard, listeners->memory_before, listeners->promised})} {}
+        store_{std::make_unique<store>(store_listeners{
+            [this](const commands::replica_events& events) { report(events); }, true, engine_, store_listeners::shard,
+            listeners->memory_before, listeners->promised, listeners->return_free_pages})} {}
 
   /// A fork, which reports nothing.
   shard_store(std::unique_ptr<state_machine> forked, std::shared_ptr<attaching_engine> engine)

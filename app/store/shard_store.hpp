@@ -14,6 +14,7 @@ struct shard_listeners {
   std::function<commands::script_engine&()> scripts = {};
   memory_gauge memory_before = {}; ///< See `store_listeners`.
   std::shared_ptr<const promised_level> promised = {};
+  void (*return_free_pages)() = nullptr;
 };
 
 [[nodiscard]] std::shared_ptr<shard_factory> make_shard_factory(shard_listeners listeners);

@@ -623,6 +623,13 @@ std::unique_ptr<state_view> store::save() {
   return std::make_unique<store_view>(state_, view_token_);
 }
 
+std::uint64_t store::drop_data() {
+  const auto bytes = all_.live_bytes();
+  if (bytes > 0)
+    all_.clear();
+  return bytes;
+}
+
 void store::load(chunk_source& chunks) {
   state_ = read_all_of(chunks, options_.encodings);
   report_new_state();

@@ -63,6 +63,8 @@ struct store_listeners {
   memory_gauge memory_before = {};
   /// Without it, queries go by the level of the last entry.
   std::shared_ptr<const promised_level> promised = {};
+  /// See `view_holder::return_free_pages`.
+  void (*return_free_pages)() = nullptr;
 };
 
 /// The databases that clients see. Takes the commands of command.hpp, answers with the bytes of replies that Redis 7.0
@@ -121,6 +123,12 @@ public:
   }
   void drop_views() override { backups_.drop_all(); }
   void note_abandoned_snapshot() override { has_abandoned_snapshot_ = true; }
+  /// Removes only the keys, and notifies nobody.
+  std::uint64_t drop_data() override;
+  void return_free_pages() override {
+    if (listeners_.return_free_pages != nullptr)
+      listeners_.return_free_pages();
+  }
   /// See `script_engine::trim`.
   void trim_scripts(std::uint64_t most_bytes) const {
     if (listeners_.scripts)

@@ -60,6 +60,56 @@ TEST_CASE_FIXTURE(scheduled_leader, "The log goes only up to an older snapshot t
   CHECK(plan.value_or(raft_event::compact{}).up_to == log_index{10});
 }
 
+TEST_CASE_FIXTURE(timed_leader, "An ordered snapshot waits for the commit index, and ends with the disk's report") {
+  schedule.handle(order_snapshot{});
+  apply(20, {});
+  CHECK(actions() == 0);
+  apply(21, {});
+  for (const std::string trouble : {"no space", ""}) {
+    CHECK(std::holds_alternative<take_state_view>(only<applier_request>()));
+    schedule.handle(state_view_taken{{}, log_index{21}, view_of("state")});
+    const snapshot_written report{{}, std::get<write_snapshot>(only<snapshot_request>()).what, trouble};
+    if (trouble.empty())
+      leader.hears(report);
+    static_cast<void>(schedule.handle(report));
+    CHECK(only<order_ended>().trouble == trouble);
+    schedule.handle(order_snapshot{});
+  }
+  CHECK(only<order_ended>().content.what.at.index == log_index{21}); // Nothing has changed, so nothing is written.
+}
+
+TEST_CASE_FIXTURE(timed_leader, "A backup fails only if the applier stands still below its index") {
+  schedule.handle(order_snapshot{{}, log_index{22}, true});
+  context.now = schedule.deadline();
+  apply(21, {});
+  CHECK(actions() == 0);
+  SUBCASE("it gives no view") {
+    apply(22, {});
+    CHECK(std::holds_alternative<take_state_view>(only<applier_request>()));
+    schedule.handle(state_view_taken{});
+    CHECK(actions() == 0);
+  }
+  SUBCASE("it applies no more") {}
+  context.now = schedule.deadline();
+  schedule.look();
+  CHECK(only<order_ended>().trouble.starts_with("this node has not applied entry"));
+  CHECK(schedule.deadline() == instant::max());
+}
+
+TEST_CASE_FIXTURE(scheduled_leader, "One view is open at a time, and a due snapshot goes between two backups") {
+  schedule.handle(order_snapshot{{}, {}, true});
+  schedule.handle(order_snapshot{{}, {}, true});
+  apply(21);
+  CHECK(std::holds_alternative<take_state_view>(only<applier_request>()));
+  schedule.handle(state_view_taken{{}, log_index{21}, view_of("state")});
+  schedule.look();
+  CHECK(read_all(*only<order_ended>().content.view) == "state");
+  schedule.handle(view_returned{});
+  CHECK_FALSE(snapshot_at(21));
+  schedule.look();
+  CHECK(std::holds_alternative<take_state_view>(only<applier_request>()));
+}
+
 TEST_CASE_FIXTURE(scheduled_leader, "A failed snapshot keeps its own cause, until one is written") {
   CHECK_FALSE(schedule.handle(snapshot_written{{}, {}, "no inodes", disk_fault::no_inodes}));
   CHECK(schedule.fault() == disk_fault::no_inodes);
@@ -69,6 +119,12 @@ TEST_CASE_FIXTURE(scheduled_leader, "A failed snapshot keeps its own cause, unti
   CHECK(schedule.lacks_memory());
   context.now += 1s;
   CHECK_FALSE(snapshot_at(5));
+  CHECK_FALSE(schedule.lacks_memory());
+}
+
+TEST_CASE_FIXTURE(scheduled_leader, "A snapshot that gives way to a received one is no failure") {
+  schedule.note_installed({{term_number{1}, log_index{9}}, 0, 1});
+  CHECK_FALSE(schedule.handle(snapshot_written{{}, {}, "no memory", disk_fault::none, true}));
   CHECK_FALSE(schedule.lacks_memory());
 }
 
