@@ -55,6 +55,11 @@ std::int64_t kept_bytes(const memory_report& of) {
   return of.limit - 2 * of.limit / reserve_part;
 }
 
+// A cache divides its free memory evenly among its groups. A waiting write's bytes go only to that write's group.
+//
+// For example, a node with two groups uses 3,700 of 4,000 MiB. Each group gets a budget of 150.
+// Now a write in group 1 waits for 400 MiB. Each group gets (300 - 400) / 2 = -50, so both evict.
+// Once the node uses 3,500, the write fits. Group 2 then gets 50, and group 1 gets 450.
 voter_grant grant_of_cache(const memory_report& of, std::uint64_t group, std::int64_t usual_margin) {
   // Evicting groups get no budget on top. They take that half of the margin here instead, so that larger values fit.
   voter_grant grant{of.is_backstop ? memory_limits::unbounded : share_of_free(of),
@@ -139,6 +144,10 @@ void take_own_sizes(memory_report& voter, std::span<const replica_size> own) {
 }
 
 // Each voter's budget is added to its own growth at that time. So an old report grants nothing twice.
+//
+// For example, a voter reports 30 MiB free at a growth of 100. The ceiling is 130.
+// At a growth of 120, that report still gives 130, not 150.
+// Another voter reports 15 MiB free at a growth of 110. The lowest ceiling counts, 125, so 5 MiB of budget are left.
 memory_limits plan_limits(const memory_account& own, std::span<const memory_report> voters,
                           const eviction_facts& eviction) {
   const auto* cache = eviction.policy != kv::eviction_policy::noeviction ? find_fullest_cache(voters) : nullptr;

@@ -298,6 +298,10 @@ std::int64_t memory_watch::granted_budget() const {
 // A shard that the node lacks counts whole from its reservation on, so the leaders take it from their groups' budget.
 // Movers learn of a reservation only once this node's replicas have applied such limits.
 // A reservation may grow into the margin. Only a replaced disk or a cache may begin a move without budget.
+//
+// For example, this node has 300 MiB free and a margin of 64. Its groups hold all 300 as their budget.
+// A shard of 200 MiB is to arrive, so the node reports only 100 free. Clients could still add 300, so the mover waits.
+// The leaders lower the budgets. Once those sum up to at most 100 + 64, the node notifies the mover.
 void memory_watch::reserve_for_moves(memory_report& own) {
   const bool evicts =
       std::ranges::any_of(node_.stores.accounts, [](const auto& each) { return each.limits.policy != 0; });
