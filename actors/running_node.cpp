@@ -107,7 +107,8 @@ private:
   void note(const membership& members) {
     const auto* before = directory_->changed_members().find(directory_->identity().node);
     if (const auto* own = members.find(directory_->identity().node); own && before && own->address != before->address)
-      logs().warn("event=moved address={0} remedy=\"restart this node with --listen {0}\"", own->address);
+      logs().warn("event=moved address={0} remedy=\"restart this node with {1}\"", own->address,
+                  for_log("--listen " + own->address));
     directory_->remember_members(members);
     for (const auto& [id, each] : members.members)
       if (const auto address = parse_endpoint(each.address); address && each.is_invited())
@@ -315,15 +316,15 @@ membership running_node::open_directory(file_system& files, node_options& option
     const auto& [host, port] = options.listen;
     if (port != known->port || (host != known->host && host != "0.0.0.0" && host != "::"))
       logs().warn("event=listens_elsewhere listen={0} address={1} remedy=\"unless {1} leads here, restart this node "
-                  "with --listen {1}\"",
-                  to_string(options.listen), to_string(*known));
+                  "with {2}\"",
+                  to_string(options.listen), to_string(*known), for_log("--listen " + to_string(*known)));
   }
   for (const auto& [id, address] : options.peers)
     if (members.find(id) == nullptr)
-      logs().warn("event=not_a_member peer={} why=\"listing a node in --peers does not add it\" "
-                  "remedy=\"if it is to join, run troupe member add {} {} --at CLIENT-ADDRESS-OF-A-MEMBER "
-                  "--ticket FILE\"",
-                  id.value(), id.value(), to_string(address));
+      logs().warn("event=not_a_member peer={} why=\"{}\" remedy=\"{}\"", id.value(),
+                  for_log("listing a node in --peers does not add it"),
+                  for_log("if it is to join, run troupe member add " + std::to_string(id.value()) + ' '
+                          + to_string(address) + " --at CLIENT-ADDRESS-OF-A-MEMBER --ticket FILE"));
   if (is_named_alone && members.members.size() > 1)
     logs().warn("event=peers_outdated remedy=\"name the other members, too: with these peers an empty disk founds a second cluster\"");
   std::erase_if(options.peers, [ids = members.ids()](const auto& each) { return !ids.is_member(each.first); });
@@ -335,6 +336,8 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   TROUPE_ASSERT(options.max_feature_level >= 1 && level_in(options.max_feature_level) <= highest_feature_level,
                 "a node supports only levels that its release knows");
   const auto on_end = once_per_reason(handler);
+  if (machine)
+    check_no_leftover_state(files, options.data_directory, *machine);
   const auto members = open_directory(files, options);
   const auto levels_now = levels_at_start(*directory_, options, take_restored_mark(files, *directory_));
   log_options log;
@@ -378,7 +381,7 @@ void running_node::open(file_system& files, node_options options, std::shared_pt
   link.tls = options.tls;
   link.credentials = options.credentials;
   link.seed = options.peer.seed;
-  link.dead_after = std::max(link.dead_after, options.peer.times.election_timeout_max); // Links outlast what elections do.
+  fit_deadlines(link, options.peer.times.election_timeout_min, options.peer.times.election_timeout_max);
   // A link's queue holds all that may be in flight to one node, each kind within its own bound. That is a window of
   // requests, including the one that fills it, and one request's size for messages that overtake. Clients' operations
   // and their answers come on top. A dropped message makes its sender wait until the loss is noticed.

@@ -133,6 +133,13 @@ void heal_unattended(std::uint64_t seed, stage_knobs& knobs) {
   add_zone_knobs(knobs, zones, std::chrono::seconds{1 + chance.below(4)});
 }
 
+/// In one of two unsharded runs that compact their logs often. Rolled apart, too.
+void place_member_far_away(std::uint64_t seed, stage_knobs& knobs) {
+  dice chance{seed ^ 0x666172ull};
+  const auto& policy = knobs.peers.snapshots;
+  knobs.has_far_member = !knobs.shards && policy.log_entries + policy.trailing_entries <= 250 && chance.chance(50);
+}
+
 } // namespace
 
 run_options plan_run(std::uint64_t seed, const simulation_options& options) {
@@ -157,6 +164,7 @@ run_options plan_run(std::uint64_t seed, const simulation_options& options) {
     raise_levels(seed, options, run);
   }
   give_leases(seed, run);
+  place_member_far_away(seed, run.world.knobs);
   send_through_gates(seed, options.served_percent, run.world.knobs);
   return run;
 }

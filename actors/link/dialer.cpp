@@ -33,6 +33,7 @@ struct outward {
   stream* socket = nullptr;
   frame_parser parser;
   instant begun;
+  std::optional<instant> hello_left; ///< The handshakes of TCP and TLS were done then.
   instant heard; ///< Bytes came, or a backlog moved.
   instant pinged;
   send_queue waiting;
@@ -439,7 +440,7 @@ private:
                 link_->socket->tls_session() != nullptr);
     send(listener_, link_up{remote_, link_->disk, link_->boot, link_->version});
     dials_again_ = tries_other_place_ = false;
-    tell_witness(link_sight::outward_open, link_->boot);
+    tell_witness(link_sight::outward_open, link_->boot, clock().now() - link_->begun);
     arm_timer(clock().now() + options_.ping_every);
     send_announcement();
     report_promise();
@@ -491,7 +492,7 @@ private:
       return report(told.notice);
     if (const auto times = reported_.times(of_them->words, clock().now()); times > 0)
       logs().warn("event=link_doubted peer={} times={} words={} why={}", remote_.value(), times,
-                  in_log_quotes(told.notice.words), in_log_quotes(of_them->words));
+                  in_log_quotes(for_log(told.notice.words)), in_log_quotes(for_log(of_them->words)));
   }
 
   void report(const refusal_notice& notice) {
@@ -499,7 +500,7 @@ private:
     if (times == 0)
       return;
     logs().warn("event=link_refused peer={} reason={} times={} words={}", remote_.value(),
-                static_cast<unsigned>(notice.reason), times, in_log_quotes(notice.words));
+                static_cast<unsigned>(notice.reason), times, in_log_quotes(for_log(notice.words)));
     send(listener_, link_refused{remote_, notice.reason, notice.words});
   }
 
@@ -536,15 +537,17 @@ private:
     arm_timer(retry_at_); // In a later turn: what has come together with the end is heard first.
   }
 
-  void tell_witness(link_sight what, std::uint64_t boot = 0) {
+  void tell_witness(link_sight what, std::uint64_t boot = 0, duration dial_time = {}) {
     if (witness_)
-      send(witness_, link_sighting{remote_, what, boot});
+      send(witness_, link_sighting{remote_, what, boot, dial_time});
   }
 
   void hear_taken(stream& by, std::size_t) override {
     if (!is_ours(by))
       return;
     link_->socket_bytes = by.unsent();
+    if (!link_->hello_left)
+      link_->hello_left = clock().now();
     // A shrinking backlog shows that the other end reads. A few bytes that fit into the kernel's buffer do not.
     if (queued_bytes() > 0)
       link_->heard = clock().now();
@@ -583,7 +586,7 @@ private:
   }
 
   void check_deadline(instant now) {
-    if (const auto deadline = link_->begun + options_.connect_deadline; now < deadline)
+    if (const auto deadline = link_->hello_left.value_or(link_->begun) + options_.connect_deadline; now < deadline)
       return arm_timer(deadline);
     lose("no introduction in time");
   }
@@ -615,7 +618,7 @@ private:
 
   void lose(std::string_view why) {
     if (progress_ == progress::up) {
-      logs().info("event=link_down peer={} why={}", remote_.value(), in_log_quotes(why));
+      logs().info("event=link_down peer={} why={}", remote_.value(), in_log_quotes(for_log(why)));
       send(listener_, link_down{remote_, std::string{why}});
       last_contact_ = link_->heard;
       traffic_.last_break = traffic_.trouble = without_controls(why);
@@ -647,7 +650,7 @@ private:
     traffic_.trouble = without_controls(what);
     if (const auto times = said_.times(what, clock().now()); times > 0)
       logs().log(level, "event=link_waiting peer={} address={} times={} why={}", remote_.value(), to_string(where_),
-                 times, in_log_quotes(what));
+                 times, in_log_quotes(for_log(what)));
   }
 
   void stop() {

@@ -8,6 +8,7 @@
 #include "actors/tls/credentials.hpp"
 #include "troupe/types.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -28,7 +29,7 @@ struct link_options {
   /// False: the cluster is to be founded first. Until then no peer is listened to, and none is linked.
   bool is_founded = true;
 
-  /// From the start of a connection attempt, per address, until the other end has introduced itself.
+  /// From the start of a connection attempt, per address, until our hello has left; and again until the reply is there.
   duration connect_deadline = std::chrono::seconds{1};
   /// How long an accepted connection may take to introduce itself.
   duration hello_deadline = std::chrono::seconds{1};
@@ -49,15 +50,22 @@ struct link_options {
   /// Bytes waiting in one link. What exceeds them is dropped and counted; messages without payload (heartbeats, votes,
   /// replies) have another eighth to themselves.
   std::size_t queue_bytes = std::size_t{8} << 20;
-  /// Kernel send buffer per link; the system may grant less. Small enough that what hides in it is sent within
-  /// `dead_after` on a slow network.
-  std::size_t send_buffer_bytes = std::size_t{1} << 20;
+  /// Bytes of one link that the kernel holds and has not sent yet. A heartbeat cannot overtake them. The kernel itself
+  /// sizes the buffer for bytes in flight, which a long link needs more of.
+  std::size_t kernel_unsent_bytes = std::size_t{256} << 10;
   /// Accepted connections that have not introduced themselves; beyond, the oldest is closed.
   std::size_t pending_hellos = 64;
 
   /// Seeds the jitter of the back-off.
   std::uint64_t seed = 1;
 };
+
+/// Lengthens the deadlines so that links outlast elections, and work at any round trip below `election_min`.
+inline void fit_deadlines(link_options& link, duration election_min, duration election_max) {
+  link.connect_deadline = std::max(link.connect_deadline, 2 * election_min); // The handshakes of TCP and TLS.
+  link.hello_deadline = std::max(link.hello_deadline, 2 * election_min);
+  link.dead_after = std::max({link.dead_after, election_max, election_min + 2 * link.ping_every});
+}
 
 /// The certificate files were read again. New connections use these, and those that they no longer trust end.
 struct credentials_reloaded {

@@ -162,7 +162,7 @@ std::variant<int, std::string> begin_connect(const socket_address& address, cons
   if (socket < 0)
     return std::string{"no socket: "} + std::strerror(errno);
   set_option(socket, IPPROTO_TCP, TCP_NODELAY, 1);
-  set_option(socket, SOL_SOCKET, SO_SNDBUF, static_cast<int>(options.send_buffer_bytes));
+  set_option(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(options.kernel_unsent_bytes));
   bound_unacknowledged(socket, options);
   if (::connect(socket, raw(address), address.size) == 0 || errno == EINPROGRESS)
     return socket;

@@ -18,7 +18,7 @@ namespace troupe {
 ///
 /// The leader counts as dead in two cases:
 ///
-/// * It has closed both links, and a new connection is refused, or gets no reply within one heartbeat.
+/// * It has closed both links, and a new connection is refused, or takes a heartbeat longer than usual.
 /// * Its node has restarted. A node always starts as a follower.
 ///
 /// One closed link proves nothing. Mere silence is left to the election timeout.
@@ -46,6 +46,8 @@ public:
     case link_sight::inward_closed: known.inward_closed = now; break;
     case link_sight::refused: known.refused = now; break;
     }
+    if (seen.what == link_sight::outward_open)
+      known.dial_time = std::min(seen.dial_time, known.dial_time.value_or(duration::max()));
     if (seen.boot > known.boot) {
       known.boot = seen.boot;
       known.started = now;
@@ -80,9 +82,10 @@ private:
   struct process {
     std::optional<instant> outward_closed;
     std::optional<instant> inward_closed;
-    std::optional<instant> refused; ///< Since the outward link was open last.
-    std::uint64_t boot = 0;         ///< 0: not known yet.
-    instant started{};              ///< When that boot was seen first.
+    std::optional<instant> refused;    ///< Since the outward link was open last.
+    std::uint64_t boot = 0;            ///< 0: not known yet.
+    instant started{};                 ///< When that boot was seen first.
+    std::optional<duration> dial_time; ///< The shortest time in which an outward link has opened.
   };
 
   [[nodiscard]] instant died_at() const {
@@ -95,13 +98,13 @@ private:
   }
 
   [[nodiscard]] instant closed_for_good(const process& known) const {
-    const auto& [outward, inward, refused, boot, started] = known;
+    const auto& [outward, inward, refused, boot, started, dial_time] = known;
     if (TROUPE_MUTANT(closed_link_means_death) && (outward || inward))
       return std::max(outward.value_or(instant::min()), inward.value_or(instant::min()));
     if (!outward || !inward)
       return instant::max();
     const auto closed = std::max(*outward, *inward);
-    const auto unanswered = closed + heartbeat_;
+    const auto unanswered = closed + dial_time.value_or(duration::zero()) + heartbeat_;
     return refused ? std::min(unanswered, std::max(closed, *refused)) : unanswered;
   }
 

@@ -21,15 +21,26 @@ void snapshot_receiver::handle(const install_snapshot& piece) {
   }
   auto& open = *transfer_;
   // The sender asks what became of a piece that is not stored yet. This question waits in that piece's place.
-  if (open.unanswered && piece.bytes.empty())
-    return answer(*std::exchange(open.unanswered, piece), open.stored_bytes);
-  if (open.unanswered || piece.offset != open.stored_bytes || piece.bytes.empty())
+  if (!open.unanswered.empty() && piece.bytes.empty()) {
+    answer(std::exchange(open.unanswered.back(), piece), open.stored_bytes);
+    open.unanswered.back().offset = open.handed_bytes;
+    return;
+  }
+  if (!accepts(open, piece))
     return answer(piece, open.stored_bytes);
-  open.unanswered.emplace(piece).bytes = {};
-  open.handed_bytes = piece.offset + piece.bytes.size();
+  open.handed_bytes += piece.bytes.size();
+  open.unanswered.emplace_back(piece).bytes = {};
+  open.unanswered.back().offset = open.handed_bytes;
   if (missing_head_bytes(open.head) > 0)
     open.head += piece.bytes.view();
   peer_.out.pieces.push_back({peer_.group, mark, piece.offset, piece.bytes});
+}
+
+bool snapshot_receiver::accepts(const transfer& open, const install_snapshot& piece) const {
+  const auto& limits = peer_.options.limits;
+  const bool has_room = open.unanswered.size() < limits.in_flight_requests
+      && open.handed_bytes - open.stored_bytes + piece.bytes.size() <= limits.in_flight_bytes;
+  return !piece.bytes.empty() && piece.offset == open.handed_bytes && (has_room || open.unanswered.empty());
 }
 
 void snapshot_receiver::handle(const piece_stored& report) {
@@ -37,9 +48,14 @@ void snapshot_receiver::handle(const piece_stored& report) {
     return;
   if (report.is_end)
     return install(*std::exchange(transfer_, std::nullopt));
-  transfer_->stored_bytes = transfer_->handed_bytes;
-  if (transfer_->unanswered && transfer_->stored_bytes < report.what.size_bytes)
-    answer(*std::exchange(transfer_->unanswered, std::nullopt), transfer_->stored_bytes);
+  auto& waiting = transfer_->unanswered;
+  if (waiting.empty() || waiting.front().offset != report.received_bytes)
+    return; // The report is of an earlier transfer of the same snapshot.
+  transfer_->stored_bytes = report.received_bytes;
+  if (report.received_bytes < report.what.size_bytes) {
+    answer(waiting.front(), report.received_bytes);
+    waiting.erase(waiting.begin());
+  }
 }
 
 void snapshot_receiver::handle(const reception_failed& report) {
@@ -68,8 +84,9 @@ void snapshot_receiver::finish_step() {
 }
 
 void snapshot_receiver::give_up() {
-  if (const auto over = std::exchange(transfer_, std::nullopt); over && over->unanswered)
-    answer(*over->unanswered, 0);
+  if (const auto over = std::exchange(transfer_, std::nullopt))
+    for (const auto& each : over->unanswered)
+      answer(each, 0);
 }
 
 // The entries after the snapshot stay if they continue it. Otherwise the whole log goes (Figure 13).
@@ -90,8 +107,8 @@ void snapshot_receiver::install(const transfer& done) {
     peer_.out.install = done.what;
     peer_.info("event=snapshot_installed index=", at.index, " bytes=", size_bytes);
   }
-  if (done.unanswered)
-    answer(*done.unanswered, size_bytes, at.index, rests_on::all_writes());
+  for (const auto& each : done.unanswered)
+    answer(each, size_bytes, at.index, rests_on::all_writes());
 }
 
 void snapshot_receiver::answer(const install_snapshot& piece, std::uint64_t received_bytes,

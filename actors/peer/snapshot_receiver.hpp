@@ -8,6 +8,7 @@ namespace troupe {
 
 /// A transfer outlasts a change of role. It is of one snapshot from one sender: another leader's may differ in its
 /// bytes. A piece is answered once it is stored, and the last one once the snapshot has durably replaced the log.
+/// Pieces wait for the disk in order, within `bounds::in_flight_bytes` and `in_flight_requests`.
 class snapshot_receiver {
 public:
   explicit snapshot_receiver(raft_state& peer) : peer_{peer} {}
@@ -42,9 +43,11 @@ private:
     std::uint64_t handed_bytes = 0; ///< The bytes sent to the disk so far.
     std::string head = {};          ///< The pieces that hold the head, which names the members.
     bool is_finishing = false;
-    std::optional<install_snapshot> unanswered = {};
+    /// One request for each piece on its way to the disk, without bytes. Its `offset` is where that piece ends.
+    std::vector<install_snapshot> unanswered = {};
   };
 
+  [[nodiscard]] bool accepts(const transfer& open, const install_snapshot& piece) const;
   void give_up();
   void install(const transfer& done);
 

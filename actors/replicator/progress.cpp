@@ -19,6 +19,8 @@ constexpr std::size_t max_remembered = 4096;
 /// In a row. A network that is down may fail each call at once, and trying again as quickly would keep everybody busy:
 /// then heartbeats feel for the follower, and nothing else goes until one is answered.
 constexpr unsigned most_losses = 1;
+/// After a pause, so many commit notices in a row leave at once. Waking a blocked client takes more than one commit.
+constexpr int prompt_notices = 3;
 
 } // namespace
 
@@ -78,6 +80,8 @@ void progress::handle(const lost_request& lost) {
 void progress::hear(const std::optional<sent_request>& sent, std::uint64_t read_round, const follower_times& times) {
   if (sent)
     losses_ = 0;
+  if (sent && transfer())
+    transfer()->note_round_trip(now_ - sent->sent_at);
   out_.heard = follower_heard{about_.to,        about_.term,           incarnation_,
                               match_,           sent ? read_round : 0, sent ? sent->sent_at : instant{},
                               is_follower_full_};
@@ -150,7 +154,7 @@ void progress::handle(const entries_fetched& fetched) {
   fetching_ = false;
   if (fetched.snapshot && !transfer()) {
     give_up_in_flight();
-    mode_.emplace<snapshot_transfer>(*fetched.snapshot, options_.limits.snapshot_piece_bytes);
+    mode_.emplace<snapshot_transfer>(*fetched.snapshot, options_.limits, options_.times.heartbeat);
     outbox_.clear();
     outbox_bytes_ = 0;
     previous_.reset();
@@ -193,7 +197,7 @@ void progress::tick() {
     if (transfer() && transfer()->is_gone())
       give_up_transfer();
     else if (transfer())
-      transfer()->beat(now_, options_.times.heartbeat);
+      transfer()->beat(now_);
   }
   send_what_may_go();
   const bool notice = notice_due_ && now_ >= *notice_due_;
@@ -457,15 +461,28 @@ void progress::fetch_if_needed() {
 }
 
 void progress::settle_notice() {
-  // While entries are in flight or about to go, the commit index travels with what is sent anyway.
+  // While entries are about to go, the commit index travels with what is sent anyway.
   // While silenced, nothing falls due: it would only fall due again, at once. News of a lease comes through here.
   // And no heartbeat tells more than the position proves that it stands on.
-  const bool wanted = commit_sent_ < std::min({commit_, match_, heartbeat_position().index}) && in_flight_entries_ == 0
+  const bool wanted = commit_sent_ < std::min({commit_, match_, heartbeat_position().index})
       && outbox_.empty() && may_speak();
   if (!wanted)
     notice_due_.reset();
   else if (!notice_due_)
-    notice_due_ = now_ + options_.times.commit_notice;
+    schedule_notice();
+}
+
+// Subscribers and blocked clients at the follower wait for the notice, so it leaves at once while commits are rare.
+// With more than one commit per `commit_notice`, the next entries will probably carry the index, and save a message.
+void progress::schedule_notice() {
+  const auto interval = options_.times.commit_notice;
+  const auto limit = now_ + prompt_notices * interval;
+  const auto busy_until = std::max(notices_busy_until_, now_) + interval;
+  notices_busy_until_ = std::min(busy_until, limit);
+  if (busy_until <= limit)
+    send_heartbeat();
+  else
+    notice_due_ = now_ + interval;
 }
 
 } // namespace troupe

@@ -122,6 +122,7 @@ private:
   void drop_from_outbox(log_index next);
   void fetch_if_needed();
   void settle_notice();
+  void schedule_notice();
   [[nodiscard]] std::optional<sent_request> take_sent(std::uint64_t number);
   void remember(const sent_request& sent);
   void note_told();
@@ -170,6 +171,7 @@ private:
   instant last_told_at_{};
   instant try_again_at_{}; ///< What was put off; not the next heartbeat: reads send some between.
   std::optional<instant> notice_due_;
+  instant notices_busy_until_{}; ///< A leaky bucket: each commit that needs a notice adds `commit_notice`.
   spare_for spare_;
   bool is_idle_ = false;
   std::optional<std::int64_t> time_base_;

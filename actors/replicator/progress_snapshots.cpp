@@ -21,7 +21,7 @@ void progress::handle(const snapshot_reply& reply) {
       previous_ = anchor_;
       fetching_ = false;
     } else {
-      transfer()->answered(reply.number, reply.received_bytes, now_, options_.times.heartbeat);
+      transfer()->answered(reply.number, reply.received_bytes, now_);
     }
   }
   if (!transfer() && match_ >= next_)
@@ -34,7 +34,8 @@ void progress::handle(const piece_fetched& fetched) {
     transfer()->fetched();
     if (fetched.bytes.empty()) {
       transfer()->gone(); // What stands in for the entries now? Asked in a while: there may be no other yet.
-    } else if (fetched.offset == transfer()->offset() && may_speak()) {
+    } else if (fetched.offset == transfer()->offset() && transfer()->next() == snapshot_transfer::step::fetch
+               && may_speak()) {
       send_piece(fetched.offset, fetched.bytes);
     }
   }
@@ -68,7 +69,7 @@ void progress::send_piece(std::uint64_t offset, shared_bytes bytes) {
   sent.number = ++number_;
   sent.sent_at = now_;
   remember(sent);
-  transfer()->sent(sent.number, now_);
+  transfer()->sent(sent.number, bytes.size(), now_);
   install_snapshot piece;
   piece.about = about_;
   piece.incarnation = incarnation_;

@@ -1,37 +1,32 @@
 /// \file
-/// A snapshot on its way to a follower: one piece at a time, of a size that suits the link. Pure.
+/// A snapshot on its way to a follower: pieces within a window that suits the link and the follower's disk. Pure.
 ///
-/// One piece in flight is the whole budget: heartbeats never wait behind more than that, and pieces shrink as soon as
-/// one takes longer than a heartbeat. Where to go on is the follower's word: a transfer resumes where it was,
-/// also after the link or the replicator was lost.
+/// The window grows while replies take little more than the link's round trip, and shrinks when pieces queue for a
+/// heartbeat. Silence never counts as loss. It leads to a question, an empty piece, whose reply names the offset to
+/// resume at. So a transfer also resumes after the link or the replicator was lost.
 #pragma once
 
 #include "troupe/peer_options.hpp"
 #include "troupe/storage.hpp"
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
-#include <utility>
+#include <vector>
 
 namespace troupe {
 
 class snapshot_transfer {
 public:
-  snapshot_transfer(const snapshot_mark& what, std::size_t most_bytes)
-      : what_{what}, most_bytes_{most_bytes}, piece_bytes_{std::min(first_piece_bytes, most_bytes)} {}
+  snapshot_transfer(const snapshot_mark& what, const bounds& limits, duration heartbeat);
 
   [[nodiscard]] const snapshot_mark& what() const { return what_; }
-  [[nodiscard]] std::uint64_t offset() const { return offset_; }
-  [[nodiscard]] std::size_t piece_bytes() const { return piece_bytes_; }
+  /// Returns where the next piece begins.
+  [[nodiscard]] std::uint64_t offset() const { return pieces_.empty() ? received_ : pieces_.back().end; }
+  [[nodiscard]] std::size_t piece_bytes() const;
 
   /// What is to be sent next: a question, first, for what the follower has of it already; then piece after piece.
   enum class step { ask, fetch, wait };
-  [[nodiscard]] step next() const {
-    if (unanswered_ || is_fetching_ || is_resting_)
-      return step::wait;
-    return knows_offset_ && offset_ < what_.size_bytes ? step::fetch : step::ask;
-  }
+  [[nodiscard]] step next() const;
 
   /// It cannot be read any more.
   void gone() { is_gone_ = is_resting_ = true; }
@@ -40,69 +35,55 @@ public:
   void fetching() { is_fetching_ = true; }
   void fetched() { is_fetching_ = false; }
 
-  /// Request `number` is on its way.
-  void sent(std::uint64_t number, instant now) {
-    unanswered_ = number;
-    sent_at_ = now;
-  }
-
-  /// The follower has that much. A late answer, to a piece that was asked about meanwhile, counts if it says more than is
-  /// known.
-  void answered(std::uint64_t number, std::uint64_t received_bytes, instant now, duration heartbeat) {
-    const bool has_come_further = received_bytes > offset_ && received_bytes <= what_.size_bytes;
-    if (unanswered_ != number && !has_come_further)
-      return;
-    if (unanswered_ == number && has_come_further)
-      adapt(now - sent_at_, heartbeat);
-    unanswered_.reset();
-    // What brings nothing is tried again with the next heartbeat, not at once: a disk may be busy, or full.
-    is_resting_ = knows_offset_ && !has_come_further;
-    knows_offset_ = received_bytes <= what_.size_bytes;
-    offset_ = knows_offset_ ? received_bytes : 0;
-  }
-
+  /// Request `number` is on its way, with `bytes` from `offset()` on.
+  void sent(std::uint64_t number, std::size_t bytes, instant now);
+  /// Notes how long any reply of this follower has taken, such as a heartbeat's.
+  void note_round_trip(duration took);
+  /// The follower has stored that much. Progress counts, however late its reply is.
+  void answered(std::uint64_t number, std::uint64_t received_bytes, instant now);
   /// Request `number` will not be answered: what the follower has is asked for, now or with the next heartbeat.
-  void lost(std::uint64_t number, bool must_wait) {
-    if (unanswered_ != number)
-      return;
-    unanswered_.reset();
-    knows_offset_ = false;
-    is_resting_ = is_resting_ || must_wait;
-  }
-
-  /// Time for another try. What has had no answer for a heartbeat is asked about: it, or its answer, may be lost.
-  void beat(instant now, duration heartbeat) {
-    is_resting_ = false;
-    if (!unanswered_ || now - sent_at_ < heartbeat)
-      return;
-    unanswered_.reset();
-    if (std::exchange(knows_offset_, false))
-      shrink();
-  }
+  void lost(std::uint64_t number, bool must_wait);
+  /// Time for another try. A question follows if a reply is a heartbeat later than the round trip explains.
+  void beat(instant now);
 
 private:
-  static constexpr std::size_t first_piece_bytes = std::size_t{64} << 10;
-  static constexpr std::size_t least_piece_bytes = std::size_t{16} << 10;
+  struct piece {
+    std::uint64_t number = 0;
+    std::uint64_t end = 0;
+    std::size_t bytes = 0;
+    instant sent_at{};
+    std::size_t window_bytes = 0; ///< At that time.
+  };
 
-  void adapt(duration took, duration heartbeat) {
-    if (took < heartbeat / 4)
-      piece_bytes_ = std::min(piece_bytes_ * 2, most_bytes_);
-    else if (took > heartbeat)
-      shrink();
-  }
-
-  void shrink() { piece_bytes_ = std::min(most_bytes_, std::max(least_piece_bytes, piece_bytes_ / 2)); }
+  [[nodiscard]] bool is_in_flight(std::uint64_t number) const;
+  void advance(std::uint64_t received_bytes, instant now);
+  void resume_at(std::uint64_t received_bytes);
+  void adapt(const piece& stored, duration took);
+  void resize(std::size_t window_bytes);
 
   snapshot_mark what_;
-  std::size_t most_bytes_;
-  std::size_t piece_bytes_;
-  std::uint64_t offset_ = 0;
-  bool knows_offset_ = false;
+  duration heartbeat_;
+  std::size_t most_pieces_;
+  std::size_t least_piece_bytes_;
+  std::size_t most_piece_bytes_;
+  std::size_t most_window_bytes_;
+  std::size_t window_bytes_;
+
+  std::uint64_t received_ = 0;
+  std::vector<piece> pieces_;             ///< In flight, consecutive from `received_` on.
+  std::optional<std::uint64_t> question_; ///< The newest one, while it is open. No piece follows it meanwhile.
+  instant active_at_{};                   ///< When the last request left, or the follower last made progress.
+  duration shortest_round_trip_ = duration::max();
+  duration last_round_trip_{};
+  /// So many more pieces go one at a time, after a refusal. Releases up to 0.5 refuse a piece while they store another.
+  std::uint64_t single_pieces_ = 0;
+  std::uint64_t single_pieces_per_refusal_ = 8;
+  bool has_shrunk_ = false;
+  bool has_reply_ = false;
+  bool must_ask_ = true;
   bool is_fetching_ = false;
   bool is_resting_ = false;
   bool is_gone_ = false;
-  std::optional<std::uint64_t> unanswered_;
-  instant sent_at_{};
 };
 
 } // namespace troupe

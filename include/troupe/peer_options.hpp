@@ -22,6 +22,7 @@ struct timing {
   duration election_timeout_min = std::chrono::milliseconds{500};
   duration election_timeout_max = std::chrono::milliseconds{1000};
   /// The longest a leader delays a new commit index while no other message carries it to a follower.
+  /// While commits are further apart than this, it delays none.
   duration commit_notice = std::chrono::milliseconds{10};
   /// A follower whose last answer the quorum did not need gets requests at most this often, in larger batches. When a
   /// needed follower stalls, clients wait up to this much longer, once. Zero: every follower gets everything at once.
@@ -49,7 +50,8 @@ struct bounds {
   std::size_t in_flight_bytes = std::size_t{8} << 20;
   std::size_t in_flight_entries = 65536;
   std::size_t in_flight_requests = 64;
-  /// The largest snapshot piece sent to a follower, one at a time. Pieces are smaller on slow links.
+  /// The largest snapshot piece sent to a follower. Pieces are smaller on slow links. They count as bytes and
+  /// requests in flight.
   std::size_t snapshot_piece_bytes = std::size_t{1} << 20;
   /// The newest part of the log that a peer keeps in memory; older entries are read back from disk.
   std::size_t log_window_bytes = std::size_t{64} << 20;

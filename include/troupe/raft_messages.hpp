@@ -125,7 +125,7 @@ struct append_reply {
 };
 
 /// A piece of a snapshot, for a follower that needs entries which the leader's log has no more (paper §7, Figure 13).
-/// One piece at a time is on its way to a follower.
+/// Several pieces may be in flight. The follower accepts them only in order.
 struct install_snapshot {
   envelope about;
   std::uint32_t incarnation = 0; ///< As in `append_entries`,

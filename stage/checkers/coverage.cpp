@@ -58,6 +58,7 @@ std::string_view name_of(sometimes mark) {
   case sometimes::level_raised: return "the feature level rises";
   case sometimes::lease_promised: return "a follower promises a read lease";
   case sometimes::served_during_faults: return "a working majority must serve during a fault, and does";
+  case sometimes::far_member_catches_up: return "a member farther than two heartbeats catches up by a snapshot";
   case sometimes::count_: break;
   }
   return "?";

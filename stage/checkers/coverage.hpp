@@ -63,6 +63,7 @@ enum class sometimes : std::uint8_t {
   level_raised,
   lease_promised,
   served_during_faults,
+  far_member_catches_up,
   count_
 };
 

@@ -135,6 +135,7 @@ std::string to_string(const stage_knobs& knobs) {
   if (times.read_lease > duration::zero())
     line += ", read lease " + to_text(times.read_lease) + " at " + std::to_string(knobs.lease_clock_percent) + " %";
   line += knobs.wall_clocks ? ", wall clocks" : "";
+  line += knobs.has_far_member ? ", a far member" : "";
   for (std::size_t i = 0; i < knobs.clock_percent.size(); ++i)
     line += (i == 0 ? ", clocks at " : "/") + std::to_string(knobs.clock_percent[i]);
   return knobs.clock_percent.empty() ? line : line + " %";

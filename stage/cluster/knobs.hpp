@@ -49,6 +49,8 @@ struct stage_knobs {
   bool wall_clocks = false;
   /// Few are fought over, many make a state of some size.
   unsigned keys = 6;
+  /// After the faults, one member must catch up from far away (far_member.hpp).
+  bool has_far_member = false;
 
   /// The options of one node, as its clock has them.
   [[nodiscard]] peer_options options_of(peer_id node) const;

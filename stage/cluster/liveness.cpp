@@ -1,6 +1,7 @@
 #include "stage/cluster/liveness.hpp"
 
 #include "messages/text.hpp"
+#include "stage/cluster/far_member.hpp"
 #include "stage/cluster/world.hpp"
 
 #include <algorithm>
@@ -41,7 +42,7 @@ public:
       of_one_group();
     demand_ends();
     world_.ports().demand_downs(core_);
-    world_.effects().demand_all();
+    world_.effects().demand_all(core_);
     demand_one_state();
     world_.program().demand_switch(core_);
     clients_.finish(core_);
@@ -64,6 +65,8 @@ private:
     if (core_.size() > quorum())
       demand_quiet_return();
     demand_log_repair();
+    if (world_.knobs().has_far_member && core_.size() > quorum() && core_.contains(world_.leader()))
+      demand_far_member(world_, core_);
   }
 
   // The healed quorum has a majority of only some groups. `progress_watch` knows which shards must serve meanwhile.

@@ -61,21 +61,21 @@ void stage_links::open_inward(peer_id observer, peer_id remote) {
     dial(observer, remote);
 }
 
-void stage_links::open_outward(peer_id observer, peer_id remote, std::uint64_t boot) {
+void stage_links::open_outward(peer_id observer, peer_id remote, std::uint64_t boot, instant dialed_at) {
   auto& known = of(observer, remote);
   if (boot < known.boot || (known.outward && known.boot == boot))
     return;
   known.inward = known.inward && known.boot == boot;
   known.boot = boot;
   known.outward = true;
-  around_.tell(observer, {remote, link_sight::outward_open, boot});
+  around_.tell(observer, {remote, link_sight::outward_open, boot, around_.runtime.now() - dialed_at});
 }
 
 void stage_links::dial(peer_id observer, peer_id remote) {
   if (around_.boot_of(observer) == 0)
     return;
   of(observer, remote).dials_again = around_.runtime.now() + dials_every;
-  around_.network.pass(observer, remote, [this, observer, remote] {
+  around_.network.pass(observer, remote, [this, observer, remote, at = around_.runtime.now()] {
     const auto boot = around_.boot_of(remote);
     if (boot == 0 && refuse_.contains(remote))
       return around_.network.pass(remote, observer, [this, observer, remote] {
@@ -86,7 +86,8 @@ void stage_links::dial(peer_id observer, peer_id remote) {
     if (boot == 0 || around_.stands_still(remote) || (believes && !believes(observer, remote)))
       return;
     open_inward(remote, observer);
-    around_.network.pass(remote, observer, [this, observer, remote, boot] { open_outward(observer, remote, boot); });
+    around_.network.pass(remote, observer,
+                         [this, observer, remote, boot, at] { open_outward(observer, remote, boot, at); });
   });
 }
 

@@ -52,7 +52,7 @@ private:
 
   [[nodiscard]] view& of(peer_id observer, peer_id remote) { return views_[{observer, remote}]; }
   void open_inward(peer_id observer, peer_id remote);
-  void open_outward(peer_id observer, peer_id remote, std::uint64_t boot);
+  void open_outward(peer_id observer, peer_id remote, std::uint64_t boot, instant dialed_at);
   void dial(peer_id observer, peer_id remote);
   /// Both connections, as far as the observer has any with that boot of the other.
   void close(peer_id observer, peer_id remote, std::uint64_t boot);

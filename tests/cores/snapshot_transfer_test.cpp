@@ -10,7 +10,7 @@ namespace {
 constexpr std::uint64_t size_bytes = 300'000;
 
 /// Follower 2 of leader 1 in term 5 has refused all the way back; what it needs is forgotten, and a snapshot at 50 of
-/// term 4 stands for it. The leader's log ends at 60.
+/// term 4 stands for it. The leader's log ends at 60. One request may be in flight; snapshot_window_test.cpp has more.
 class needs_snapshot {
 public:
   needs_snapshot() {
@@ -63,12 +63,12 @@ public:
 private:
   instant now_{1000s};
   progress_output out_;
-  progress core_{{{}, peer_id{1}, peer_id{2}, term_number{5}}, 1, at(5, 60), {}};
+  progress core_{{{}, peer_id{1}, peer_id{2}, term_number{5}}, 1, at(5, 60), {{}, {.in_flight_requests = 1}, true, {}}};
 };
 
 } // namespace
 
-TEST_CASE("A replicator sends a snapshot one piece at a time, and feels for the log behind it") {
+TEST_CASE("A replicator sends a snapshot piece by piece, and feels for the log behind it") {
   needs_snapshot r;
   CHECK(r.core().is_sending_snapshot());
   auto piece = r.sends_piece(); // What does the follower have of it already?
@@ -177,9 +177,9 @@ TEST_CASE("Pieces grow on a quick link, up to their bound") {
 }
 
 TEST_CASE("No piece is larger than its bound, however long the one before was unanswered") {
-  snapshot_transfer transfer{{at(4, 50), 7, size_bytes}, 1024};
-  transfer.sent(1, instant{1000s});
-  transfer.beat(instant{1002s}, 100ms);
+  snapshot_transfer transfer{{at(4, 50), 7, size_bytes}, {.snapshot_piece_bytes = 1024}, 100ms};
+  transfer.sent(1, 1024, instant{1000s});
+  transfer.beat(instant{1002s});
   CHECK(transfer.next() == snapshot_transfer::step::ask);
   CHECK(transfer.piece_bytes() == 1024);
 }
