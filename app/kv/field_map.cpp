@@ -29,49 +29,63 @@ std::uint64_t hash_of(std::uint64_t hash, std::string_view value) {
   return entry_hash(hash, words_sum(value), value.size());
 }
 
-/// What the fields at a place and before it add to the sum by being neighbours, in a small map: clients see its order.
-std::uint64_t link_before(const field_map& map, std::uint64_t place) {
-  if (!map.is_small() || place == 0 || place >= map.size())
-    return 0;
-  const auto hash_at = [&](std::uint64_t i) { return hash_of(key_hash(map.at(i).field), map.at(i).value); };
-  return entry_hash(hash_at(place - 1), hash_at(place), 0);
+/// What two entries with these hashes add to the sum by being neighbours, in a small map: clients see its order.
+std::uint64_t link_between(std::optional<std::uint64_t> left, std::optional<std::uint64_t> right) {
+  return left && right ? entry_hash(*left, *right, 0) : 0;
+}
+
+/// What an entry adds to the sum, with its links.
+std::uint64_t linked_sum(std::optional<std::uint64_t> before, std::uint64_t own, std::optional<std::uint64_t> behind) {
+  return link_between(before, own) + own + link_between(own, behind);
 }
 
 } // namespace
 
-field_map::entry field_map::entry_of(std::string_view item) const {
-  if (!is_small_)
-    item.remove_prefix(field_rank_bytes);
-  std::size_t length = 0;
-  std::size_t at = 0;
-  for (unsigned shift = 0;; shift += 7) {
-    const auto byte = static_cast<unsigned char>(item[at++]);
-    length |= static_cast<std::size_t>(byte & 0x7f) << shift;
-    if (byte < 0x80)
-      break;
+/// Where a field is, or where it would be added.
+struct field_map::position {
+  std::uint64_t place = 0;
+  std::optional<std::string_view> value;
+  std::string_view before; ///< The neighbours' items, in a small map. Empty if there is none.
+  std::string_view behind;
+};
+
+field_map::position field_map::position_of(std::string_view field, std::uint64_t hash) const {
+  position found;
+  if (!is_small_) {
+    const auto next = items_.find(hash, [&](std::string_view item) { return entry_of(item).field < field; });
+    found.place = next.place;
+    if (!next.item.empty() && ordered_at(next.item) == hash && entry_of(next.item).field == field)
+      found.value = entry_of(next.item).value;
+    return found;
   }
-  return {item.substr(at, length), item.substr(at + length)};
+  items_.walk(0, [this, field, &found](std::string_view item) {
+    if (found.value) {
+      found.behind = item;
+      return false;
+    }
+    // Most fields differ in their last byte, which saves the call of memcmp.
+    const auto each = entry_of(item);
+    if (each.field.size() == field.size() && (field.empty() || each.field.back() == field.back())
+        && each.field == field) {
+      found.value = each.value;
+    } else {
+      found.before = item;
+      ++found.place;
+    }
+    return true;
+  });
+  return found;
 }
 
-/// Where the field is; the size if it is nowhere.
-std::uint64_t field_map::place_of(std::string_view field, std::uint64_t hash) const {
-  std::uint64_t place = 0;
-  if (is_small_) {
-    const auto is_missing = items_.walk(0, [&](std::string_view item) {
-      if (entry_of(item).field == field)
-        return false;
-      ++place;
-      return true;
-    });
-    return is_missing ? items_.size() : place;
-  }
-  place = items_.first_not_before(hash, [&](std::string_view item) { return entry_of(item).field < field; });
-  return place < items_.size() && entry_of(items_.at(place)).field == field ? place : items_.size();
+std::optional<std::uint64_t> field_map::hash_of_neighbour(std::string_view item) const {
+  if (item.empty())
+    return std::nullopt;
+  const auto each = entry_of(item);
+  return hash_of(key_hash(each.field), each.value);
 }
 
 std::optional<std::string_view> field_map::find(std::string_view field) const {
-  const auto place = place_of(field, is_small_ ? 0 : key_hash(field));
-  return place < size() ? std::optional{at(place).value} : std::nullopt;
+  return position_of(field, is_small_ ? 0 : key_hash(field)).value;
 }
 
 void field_map::note_length(const entry& given) {
@@ -81,8 +95,8 @@ void field_map::note_length(const entry& given) {
 
 bool field_map::put(generation now, std::string_view field, std::string_view value, std::size_t most_small_bytes) {
   const auto hash = key_hash(field);
-  const auto place = place_of(field, hash);
-  const bool is_new = place == size();
+  const auto found = position_of(field, hash);
+  const bool is_new = !found.value;
   const bool fits = std::max(field.size(), value.size()) <= most_small_bytes && size() + is_new <= most_small_;
   if (is_small_ && !fits) {
     make_large(now);
@@ -90,30 +104,28 @@ bool field_map::put(generation now, std::string_view field, std::string_view val
   }
   note_length({field, value});
   const auto item = item_of(is_small_, hash, field, value);
-  if (!is_new) {
-    sum_ -= hash_of(hash, at(place).value) + link_before(*this, place) + link_before(*this, place + 1);
-    items_.replace(now, place, item);
-    sum_ += link_before(*this, place) + link_before(*this, place + 1);
-  } else if (is_small_) {
-    items_.push_back(now, item);
-    sum_ += link_before(*this, place);
+  const auto before = hash_of_neighbour(found.before);
+  const auto behind = hash_of_neighbour(found.behind);
+  if (is_new) {
+    items_.insert(now, found.place, item);
   } else {
-    items_.insert(now,
-                  items_.first_not_before(hash, [&](std::string_view other) { return entry_of(other).field < field; }),
-                  item);
+    sum_ -= linked_sum(before, hash_of(hash, *found.value), behind);
+    items_.replace(now, found.place, item);
   }
-  sum_ += hash_of(hash, value);
+  sum_ += linked_sum(before, hash_of(hash, value), behind);
   return is_new;
 }
 
 bool field_map::erase(generation now, std::string_view field) {
   const auto hash = key_hash(field);
-  const auto place = place_of(field, hash);
-  if (place == size())
+  const auto found = position_of(field, hash);
+  if (!found.value)
     return false;
-  sum_ -= hash_of(hash, at(place).value) + link_before(*this, place) + link_before(*this, place + 1);
-  items_.erase(now, place);
-  sum_ += link_before(*this, place);
+  const auto before = hash_of_neighbour(found.before);
+  const auto behind = hash_of_neighbour(found.behind);
+  sum_ -= linked_sum(before, hash_of(hash, *found.value), behind);
+  items_.erase(now, found.place);
+  sum_ += link_between(before, behind);
   return true;
 }
 
@@ -126,7 +138,7 @@ void field_map::make_large(generation now) {
 field_map field_map::from_row(sequence items, bool is_small, std::uint16_t most_small) {
   field_map made{most_small};
   made.is_small_ = is_small;
-  std::string last;
+  std::optional<std::uint64_t> before;
   const auto is_sound = items.walk(0, [&](std::string_view item) {
     auto parts = command_reader{item.substr(is_small ? 0 : std::min(field_rank_bytes, item.size()))};
     const auto field = parts.next();
@@ -137,14 +149,15 @@ field_map field_map::from_row(sequence items, bool is_small, std::uint16_t most_
       return false;
     const auto each = made.entry_of(item);
     made.note_length(each);
-    made.sum_ += hash_of(hash, each.value);
+    const auto own = hash_of(hash, each.value);
+    made.sum_ += link_between(before, own) + own;
+    if (is_small)
+      before = own;
     return true;
   });
   if (!is_sound)
     throw std::runtime_error{"key-value snapshot: a field makes no sense"};
   made.items_ = std::move(items);
-  for (std::uint64_t place = 1; is_small && place < made.size(); ++place)
-    made.sum_ += link_before(made, place);
   return made;
 }
 

@@ -81,8 +81,15 @@ public:
   [[nodiscard]] field_map copied(generation now) const;
 
 private:
-  [[nodiscard]] entry entry_of(std::string_view item) const;
-  [[nodiscard]] std::uint64_t place_of(std::string_view field, std::uint64_t hash) const;
+  struct position;
+
+  [[nodiscard]] entry entry_of(std::string_view item) const {
+    const auto* at = item.data() + (is_small_ ? 0 : sizeof(std::uint64_t));
+    const auto field = take_item(at);
+    return {field, {at, static_cast<std::size_t>(item.data() + item.size() - at)}};
+  }
+  [[nodiscard]] position position_of(std::string_view field, std::uint64_t hash) const;
+  [[nodiscard]] std::optional<std::uint64_t> hash_of_neighbour(std::string_view item) const;
   void note_length(const entry& given);
   void make_large(generation now);
 

@@ -11,10 +11,16 @@ namespace {
 constexpr std::uint64_t golden = 0x9e3779b97f4a7c15;
 
 /// A bijection in which each bit depends on all (Stafford's thirteenth variant of MurmurHash3's finalizer).
-std::uint64_t mix(std::uint64_t x) {
+template <class Words>
+void mix_in_place(Words& x) {
   x = (x ^ x >> 30) * 0xbf58476d1ce4e5b9;
   x = (x ^ x >> 27) * 0x94d049bb133111eb;
-  return x ^ x >> 31;
+  x ^= x >> 31;
+}
+
+std::uint64_t mix(std::uint64_t x) {
+  mix_in_place(x);
+  return x;
 }
 
 /// Eight bytes, little-endian.
@@ -37,6 +43,19 @@ std::uint64_t last_word(std::string_view bytes, std::size_t at) {
   for (std::size_t i = 0; i < left; ++i)
     word |= static_cast<std::uint64_t>(static_cast<unsigned char>(bytes[at + i])) << 8 * i;
   return word;
+}
+
+std::uint64_t sum_word_by_word(std::string_view bytes, std::uint64_t first_word) {
+  std::uint64_t sum = 0;
+  auto place = (first_word + 1) * golden;
+  std::size_t at = 0;
+  const auto whole = bytes.size() / 8 * 8;
+#pragma GCC unroll 4
+  for (; at != whole; at += 8, place += golden)
+    sum += mix(word_at(bytes.data() + at) + place);
+  if (at < bytes.size())
+    sum += mix(last_word(bytes, at) + place);
+  return sum;
 }
 
 struct sip_state {
@@ -89,16 +108,28 @@ template std::uint64_t sip_hash<2, 4>(std::string_view, std::uint64_t,
 }
 
 std::uint64_t words_sum(std::string_view bytes, std::uint64_t first_word) {
-  std::uint64_t sum = 0;
-  auto place = (first_word + 1) * golden;
-  std::size_t at = 0;
-  const auto whole = bytes.size() / 8 * 8;
-#pragma GCC unroll 4
-  for (; at != whole; at += 8, place += golden)
-    sum += mix(word_at(bytes.data() + at) + place);
-  if (at < bytes.size())
-    sum += mix(last_word(bytes, at) + place);
-  return sum;
+  constexpr std::size_t least_vector_bytes = 256;
+  return bytes.size() < least_vector_bytes ? sum_word_by_word(bytes, first_word)
+                                           : words_sum(bytes, first_word, best_instruction_set());
+}
+
+std::uint64_t words_sum(std::string_view bytes, std::uint64_t first_word, instruction_set instructions) {
+  if (instructions == instruction_set::baseline) // Its vectors multiply slowly.
+    return sum_word_by_word(bytes, first_word);
+  const auto whole = bytes.size() / sizeof(four_words) * sizeof(four_words);
+  const auto sum = run_with(instructions, [=] {
+    four_words sums{};
+    four_words places = (four_words{1, 2, 3, 4} + first_word) * golden;
+    for (std::size_t at = 0; at != whole; at += sizeof(four_words), places += 4 * golden) {
+      four_words words;
+      std::memcpy(&words, bytes.data() + at, sizeof words);
+      words += places;
+      mix_in_place(words);
+      sums += words;
+    }
+    return sums[0] + sums[1] + sums[2] + sums[3];
+  });
+  return sum + sum_word_by_word(bytes.substr(whole), first_word + whole / 8);
 }
 
 std::uint64_t entry_hash(std::uint64_t key_hash, std::uint64_t sum, std::uint64_t value_bytes) {

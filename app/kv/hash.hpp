@@ -3,6 +3,8 @@
 /// on every machine and in every version, so no std::hash.
 #pragma once
 
+#include "app/kv/instruction_sets.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
@@ -24,6 +26,8 @@ template <int compress, int finish>
 ///
 /// `first_word` is the place of `bytes` within the value, counted in words.
 [[nodiscard]] std::uint64_t words_sum(std::string_view bytes, std::uint64_t first_word = 0);
+/// The same sum, computed with these instructions.
+[[nodiscard]] std::uint64_t words_sum(std::string_view bytes, std::uint64_t first_word, instruction_set instructions);
 
 /// What one entry adds to the hash of the whole state; see `trie::state_hash`. For given key and size a bijection of
 /// `sum`, which is the value's `words_sum`: two values that differ in one word alone never agree.

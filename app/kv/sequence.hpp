@@ -25,6 +25,23 @@ struct sequence_node : counted {
 };
 void release(sequence_node* node);
 
+/// Returns the packed item at `at`, and moves `at` behind it.
+[[gnu::always_inline]] inline std::string_view take_item(const char*& at) {
+  std::size_t length = static_cast<unsigned char>(*at++);
+  if (length >= 0x80) [[unlikely]] {
+    length &= 0x7f;
+    for (unsigned shift = 7;; shift += 7) {
+      const auto byte = static_cast<unsigned char>(*at++);
+      length |= static_cast<std::size_t>(byte & 0x7f) << shift;
+      if (byte < 0x80)
+        break;
+    }
+  }
+  const std::string_view item{at, length};
+  at += length;
+  return item;
+}
+
 /// Appends a number so that texts compare, byte by byte, as the numbers do.
 void append_ordered(std::string& out, std::uint64_t number);
 /// Reads the number at the beginning of an item; a shorter item counts as if zeros followed.
@@ -54,6 +71,12 @@ private:
 /// sequences that are written to in one generation must not share nodes: `copied` makes one that does not.
 class sequence {
 public:
+  /// A place, and its item until the next change. Behind the last place the item is empty.
+  struct found {
+    std::uint64_t place = 0;
+    std::string_view item;
+  };
+
   [[nodiscard]] std::uint64_t size() const;
   [[nodiscard]] bool is_empty() const { return !root_; }
   /// What items and tree take. Walks all nodes.
@@ -74,15 +97,33 @@ public:
 
   /// Of items in order of their first 8 bytes (`ordered_at`), and where these are equal, of more: the first place whose
   /// item does not come before what is looked for. That has `rank`; `is_before` is asked about items of the same.
-  [[nodiscard]] std::uint64_t first_not_before(std::uint64_t rank, item_test is_before) const;
+  [[nodiscard]] std::uint64_t first_not_before(std::uint64_t rank, item_test is_before) const {
+    return find(rank, is_before).place;
+  }
+  /// Returns that place with its item.
+  [[nodiscard]] found find(std::uint64_t rank, item_test is_before) const;
+  /// Does the same faster. All items must have exactly 8 bytes.
+  [[nodiscard]] found find_number(std::uint64_t number) const;
 
   /// Calls `see` with the items from `place` on, until it returns false. Returns whether it never did. The sequence
   /// must stay as it is meanwhile.
-  bool walk(std::uint64_t place, item_test see) const;
+  template <class F>
+  bool walk(std::uint64_t place, const F& see) const {
+    return walk_leaves(place, [&see](std::string_view packed) {
+      for (const auto *at = packed.data(), *end = at + packed.size(); at < end;)
+        if (!see(take_item(at)))
+          return false;
+      return true;
+    });
+  }
   /// The same backwards: from the item at `place` down to the first.
   bool walk_back(std::uint64_t place, item_test see) const;
 
 private:
+  /// Calls `see` with the packed items of each leaf, so that `walk` needs no indirect call for an item.
+  bool walk_leaves(std::uint64_t place, item_test see) const;
+  template <class F>
+  [[nodiscard]] found find_by(std::uint64_t rank, item_test is_before, F find_in_leaf) const;
   [[nodiscard]] std::uint64_t packed_bytes() const;
   void set_packed_bytes(generation now, std::uint64_t bytes);
 

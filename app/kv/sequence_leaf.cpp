@@ -40,23 +40,6 @@ void pack(char* to, std::string_view item) {
     std::memcpy(to, item.data(), item.size());
 }
 
-/// The packed item at `at`; moves that behind it.
-std::string_view take_item(const char*& at) {
-  std::size_t length = static_cast<unsigned char>(*at++);
-  if (length >= 0x80) {
-    length &= 0x7f;
-    for (unsigned shift = 7;; shift += 7) {
-      const auto byte = static_cast<unsigned char>(*at++);
-      length |= static_cast<std::size_t>(byte & 0x7f) << shift;
-      if (byte < 0x80)
-        break;
-    }
-  }
-  const std::string_view item{at, length};
-  at += length;
-  return item;
-}
-
 std::size_t offset_of(const node& leaf, std::uint64_t place) {
   if (place == leaf.count)
     return leaf.used;
@@ -167,24 +150,35 @@ std::string_view item_in_leaf(const node& leaf, std::uint64_t place) {
   return take_item(at);
 }
 
-std::uint64_t first_in_leaf(const node& leaf, std::uint64_t rank, item_test is_before) {
+sequence::found first_in_leaf(const node& leaf, std::uint64_t rank, item_test is_before) {
   std::uint64_t place = 0;
   const auto* at = bytes_of(leaf);
   for (const auto* end = at + leaf.used; at < end; ++place) {
     const auto item = take_item(at);
     const auto its = ordered_at(item);
     if (its > rank || (its == rank && !is_before(item)))
-      break;
+      return {place, item};
   }
-  return place;
+  return {place, {}};
 }
 
-bool walk_leaf(const node& leaf, std::uint64_t place, item_test see) {
-  const auto* at = bytes_of(leaf) + offset_of(leaf, place);
-  for (const auto* end = bytes_of(leaf) + leaf.used; at < end;)
-    if (!see(take_item(at)))
-      return false;
-  return true;
+sequence::found first_number_in_leaf(const node& leaf, std::uint64_t number) {
+  const auto item_at = [&](std::uint64_t place) {
+    return std::string_view{bytes_of(leaf) + place * (1 + sizeof number) + 1, sizeof number};
+  };
+  std::uint64_t place = 0;
+  for (std::uint64_t end = leaf.count; place < end;) {
+    const auto middle = (place + end) / 2;
+    if (ordered_at(item_at(middle)) < number)
+      place = middle + 1;
+    else
+      end = middle;
+  }
+  return {place, place < leaf.count ? item_at(place) : std::string_view{}};
+}
+
+std::string_view packed_items(const node& leaf, std::uint64_t place) {
+  return std::string_view{bytes_of(leaf), leaf.used}.substr(offset_of(leaf, place));
 }
 
 bool walk_leaf_back(const node& leaf, std::uint64_t end, item_test see) {

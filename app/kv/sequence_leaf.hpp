@@ -35,11 +35,12 @@ void free_leaf(sequence_node* leaf);
 
 /// The item at a place that there is. Valid until the next change.
 [[nodiscard]] std::string_view item_in_leaf(const sequence_node& leaf, std::uint64_t place);
-/// See `sequence::first_not_before`.
-[[nodiscard]] std::uint64_t first_in_leaf(const sequence_node& leaf, std::uint64_t rank, item_test is_before);
-/// Calls `see` with the items from a place on until it returns false. Returns whether it never did.
-bool walk_leaf(const sequence_node& leaf, std::uint64_t place, item_test see);
-/// The same backwards, from the item before `end`.
+/// See `sequence::find` and `sequence::find_number`.
+[[nodiscard]] sequence::found first_in_leaf(const sequence_node& leaf, std::uint64_t rank, item_test is_before);
+[[nodiscard]] sequence::found first_number_in_leaf(const sequence_node& leaf, std::uint64_t number);
+/// Returns the items from a place on, for `take_item`.
+[[nodiscard]] std::string_view packed_items(const sequence_node& leaf, std::uint64_t place);
+/// Calls `see` with the items before `end`, backwards, until it returns false. Returns whether it never did.
 bool walk_leaf_back(const sequence_node& leaf, std::uint64_t end, item_test see);
 
 /// `grows_at_end`: it is the last leaf, and what it holds stands before the item; then it stays as full as it is.

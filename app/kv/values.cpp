@@ -200,8 +200,8 @@ bool set_value::contains(std::string_view member) const {
   const auto number = strict_integer(member);
   if (!number)
     return false;
-  const auto place = integers_.first_not_before(ordered(*number), none_is_before);
-  return place < integers_.size() && ordered_at(integers_.at(place)) == ordered(*number);
+  const auto next = integers_.find_number(ordered(*number));
+  return !next.item.empty() && ordered_at(next.item) == ordered(*number);
 }
 
 void set_value::look_for_text() {
@@ -220,7 +220,7 @@ bool set_value::add(generation now, std::string_view member) {
   if (number && size() < most_integers) {
     std::string item;
     append_ordered(item, ordered(*number));
-    integers_.insert(now, integers_.first_not_before(ordered(*number), none_is_before), item);
+    integers_.insert(now, integers_.find_number(ordered(*number)).place, item);
     sum_ += integer_sum(ordered(*number));
     return true;
   }
@@ -237,7 +237,7 @@ bool set_value::erase(generation now, std::string_view member) {
   if (!contains(member))
     return false;
   const auto number = ordered(*strict_integer(member));
-  integers_.erase(now, integers_.first_not_before(number, none_is_before));
+  integers_.erase(now, integers_.find_number(number).place);
   sum_ -= integer_sum(number);
   return true;
 }
@@ -389,6 +389,16 @@ bool sorted_set_value::put(generation now, std::string_view member, double score
   in_order_.insert(now, place_of(score, member), item_of(score, member));
   sum_ += member_sum(member, score);
   return !old;
+}
+
+// A `fork_budget` must see the same changes as from `put`, in the same order.
+void sorted_set_value::push_back(generation now, std::string_view member, double score) {
+  if (is_small() && (member.size() > small_bytes || size() == small_members))
+    make_large(now);
+  if (!is_small())
+    scores(now).put(now, member, ordered_text(score));
+  in_order_.push_back(now, item_of(score, member));
+  sum_ += member_sum(member, score);
 }
 
 bool sorted_set_value::erase(generation now, std::string_view member) {

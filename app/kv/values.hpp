@@ -135,6 +135,8 @@ public:
   [[nodiscard]] std::optional<std::uint64_t> rank(std::string_view member) const;
   /// Says whether the member is new. No score is not-a-number.
   bool put(generation now, std::string_view member, double score);
+  /// Does what `put` does, without its searches. The member must be new, and come behind all others.
+  void push_back(generation now, std::string_view member, double score);
   bool erase(generation now, std::string_view member);
   void erase_range(generation now, std::uint64_t place, std::uint64_t count);
 

@@ -7,6 +7,7 @@
 #include <cmath>
 #include <deque>
 #include <limits>
+#include <memory_resource>
 #include <optional>
 #include <span>
 #include <string>
@@ -152,7 +153,7 @@ struct member_hash {
   std::size_t operator()(std::string_view member) const { return kv::key_hash(member); }
 };
 /// Scores by member, in no order: what is made of them is sorted.
-using score_map = std::unordered_map<std::string_view, double, member_hash>;
+using score_map = std::pmr::unordered_map<std::string_view, double, member_hash>;
 
 std::vector<entry> entries_of(const score_map& scores) {
   std::vector<entry> made;
@@ -164,17 +165,20 @@ std::vector<entry> entries_of(const score_map& scores) {
 
 std::vector<entry> union_of(request& asked) {
   asked.sort_sources();
-  score_map scores;
+  std::pmr::monotonic_buffer_resource nodes;
+  score_map scores{&nodes};
+  scores.reserve(asked.sources.back().size());
   for (const auto& each : asked.sources)
     each.walk([&](const entry& one) {
       auto score = weighted(one.score, each.weight);
       if (std::isnan(score))
         score = 0;
-      const auto at = scores.find(one.member);
-      if (at != scores.end())
-        at->second = asked.joined(at->second, score);
-      else
-        scores.emplace(asked.kept(each, one.member), score);
+      const auto [at, is_new] = scores.try_emplace(asked.kept(each, one.member), score);
+      if (is_new)
+        return true;
+      at->second = asked.joined(at->second, score);
+      if (each.has_passing_text())
+        asked.texts.pop_back();
       return true;
     });
   return entries_of(scores);
@@ -209,7 +213,8 @@ std::vector<entry> difference_of(request& asked) {
   for (const auto& each : others)
     members += each.size();
   if (first.size() * asked.sources.size() / 2 > members) {
-    score_map scores;
+    std::pmr::monotonic_buffer_resource nodes;
+    score_map scores{&nodes};
     first.walk([&](const entry& one) { return scores.emplace(asked.kept(first, one.member), one.score), true; });
     for (const auto& each : others)
       each.walk([&](const entry& one) { return scores.erase(one.member), !scores.empty(); });
@@ -242,7 +247,7 @@ void tell(call& c, std::vector<entry> made, bool with_scores) {
 void store_sorted_set(call& c, std::vector<entry> made) {
   sorted_set_value value;
   for (const auto& each : sorted(std::move(made)))
-    value.put(c.db.now(), each.member, each.score);
+    value.push_back(c.db.now(), each.member, each.score);
   const auto size = value.size();
   c.put(c[1], std::move(value), event_class::sorted_set, lower_case(c[0]));
   c.reply.integer(size);

@@ -71,7 +71,10 @@ shape box(position center, double width, double height) {
 std::optional<double> shape::distance_to(position at) const {
   if (is_box && distance_between(at.latitude, center.latitude) > half_height)
     return std::nullopt;
-  if (is_box && distance_between(at, {center.longitude, at.latitude}) > half_width)
+  const position abreast{center.longitude, at.latitude};
+  if (least_distance_between(at, is_box ? abreast : center) > half_width)
+    return std::nullopt;
+  if (is_box && distance_between(at, abreast) > half_width)
     return std::nullopt;
   const double distance = distance_between(center, at);
   return is_box || distance <= reach ? std::optional{distance} : std::nullopt;

@@ -18,7 +18,7 @@ constexpr fixed one = fixed{1} << fixed_bits;
 constexpr fixed half_pi = fixed{0x6487ed5110b4611a} << 64 | 0x62633145c06e0e68;
 
 /// Of numbers whose product is less than 4, too low by at most a few units.
-constexpr fixed times(fixed a, fixed b) {
+[[gnu::always_inline]] constexpr fixed times(fixed a, fixed b) {
   const fixed a_high = a >> 64;
   const fixed b_high = b >> 64;
   const fixed a_low = static_cast<std::uint64_t>(a);
@@ -31,10 +31,10 @@ constexpr fixed times(fixed a, fixed b) {
 }
 
 fixed fixed_of(double number) {
-  return static_cast<fixed>(std::ldexp(number, fixed_bits));
+  return static_cast<fixed>(number * static_cast<double>(one));
 }
 double double_of(fixed number) {
-  return std::ldexp(static_cast<double>(number), -fixed_bits);
+  return static_cast<double>(number) / static_cast<double>(one);
 }
 
 /// 1, 1/3!, 1/5!, ...: the series of the sine, without signs.

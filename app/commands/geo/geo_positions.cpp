@@ -39,7 +39,7 @@ std::uint32_t part_of(double number, double last, unsigned halvings) {
 
 /// Where a part begins.
 double begin_of(std::uint64_t part, double last, unsigned halvings) {
-  return -last + product(std::ldexp(static_cast<double>(part), -static_cast<int>(halvings)), last + last);
+  return -last + product(static_cast<double>(part) / static_cast<double>(1U << halvings), last + last);
 }
 
 /// What any number is as an integer. Redis leaves to the processor what negative numbers and large ones are, and this
@@ -115,6 +115,26 @@ double distance_between(position one, position other) {
   const double along = sine((other_latitude - latitude) / 2);
   const double share = product(along, along) + product(cosine(latitude) * cosine(other_latitude) * across, across);
   return 2 * earth_radius * arcsine(std::min(std::sqrt(share), 1.0));
+}
+
+// The same formula, with series that end below the sine, cosine and arcsine. The margin is far beyond any rounding.
+double least_distance_between(position one, position other) {
+  const auto squared_sine_of_half = [](double angle) {
+    const double half = std::fabs(angle) / 2;
+    const double low = std::max(half - half * half * half * (1.0 / 6), 0.0);
+    return low * low;
+  };
+  const auto low_cosine = [](double angle) { // Positive for all latitudes of the map.
+    const double square = angle * angle;
+    return 1 - square * (0.5 - square * (1.0 / 24 - square * (1.0 / 720)));
+  };
+  const double latitude = radians(one.latitude);
+  const double other_latitude = radians(other.latitude);
+  const double across = squared_sine_of_half(radians(other.longitude) - radians(one.longitude));
+  const double share =
+      squared_sine_of_half(other_latitude - latitude) + low_cosine(latitude) * low_cosine(other_latitude) * across;
+  constexpr double margin = 0.001;
+  return 2 * earth_radius * std::sqrt(share) - margin;
 }
 
 } // namespace troupe::commands::geo

@@ -54,5 +54,7 @@ struct cell {
 [[nodiscard]] double distance_between(double latitude, double other);
 /// Along a great circle of a ball, in metres (the haversine formula).
 [[nodiscard]] double distance_between(position one, position other);
+/// Returns quickly what that distance is at least. Its last bits depend on the machine, so it may only save work.
+[[nodiscard]] double least_distance_between(position one, position other);
 
 } // namespace troupe::commands::geo

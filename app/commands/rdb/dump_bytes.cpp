@@ -5,9 +5,11 @@
 #include "app/protocol/integer.hpp"
 #include "messages/phrases.hpp"
 
+#include <isa-l/crc64.h>
+
 #include <algorithm>
-#include <array>
 #include <limits>
+#include <utility>
 
 namespace troupe::commands::dump {
 
@@ -78,19 +80,8 @@ void refuse_format() {
 }
 
 std::uint64_t checksum(std::string_view bytes, std::uint64_t before) {
-  static constexpr auto table = [] {
-    std::array<std::uint64_t, 256> all{};
-    for (std::uint64_t i = 0; i < all.size(); ++i) {
-      all[i] = i;
-      for (int bit = 0; bit < 8; ++bit)
-        all[i] = all[i] >> 1 ^ (all[i] & 1 ? 0x95ac9329ac4bc9b5 : 0);
-    }
-    return all;
-  }();
-  auto sum = before;
-  for (const char each : bytes)
-    sum = table[(sum ^ static_cast<unsigned char>(each)) & 0xff] ^ sum >> 8;
-  return sum;
+  // ISA-L inverts the sum before and after, and Redis does not.
+  return ~crc64_jones_refl(~before, reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size());
 }
 
 void append_number(std::string& out, std::uint64_t number, std::size_t size) {
@@ -229,48 +220,47 @@ std::size_t bytes_behind(std::size_t size) {
 
 } // namespace
 
-void listpack_writer::append(std::int64_t number) {
-  const auto begin = items_.size();
-  const auto bits = static_cast<std::uint64_t>(number);
-  if (number >= 0 && number < 128) {
-    items_ += static_cast<char>(bits);
-  } else if (number >= -4096 && number < 4096) {
-    items_ += static_cast<char>(small_number | (bits >> 8 & 31));
-    items_ += static_cast<char>(bits);
-  } else {
-    const auto size = size_for(number, {2, 3, 4});
-    items_ += static_cast<char>(size == 8 ? number_of_8 : number_of_2 + size - 2);
-    append_number(items_, bits, size);
-  }
-  end_item(begin);
-}
-
-void listpack_writer::append(std::string_view item) {
-  if (const auto number = strict_integer(item))
-    return append(*number);
-  const auto begin = items_.size();
-  if (item.size() < 64) {
-    items_ += static_cast<char>(short_text | item.size());
-  } else if (item.size() < 4096) {
-    items_ += static_cast<char>(text | item.size() >> 8);
-    items_ += static_cast<char>(item.size());
-  } else {
-    items_ += static_cast<char>(long_text);
-    append_number(items_, item.size(), 4);
-  }
-  items_ += item;
-  end_item(begin);
-}
-
-void listpack_writer::end_item(std::size_t begin) {
-  const auto size = items_.size() - begin;
-  for (auto left = bytes_behind(size); left > 0; --left)
-    items_ += static_cast<char>((size >> 7 * (left - 1) & 127) | (left == bytes_behind(size) ? 0 : 128));
+[[gnu::always_inline]] inline void listpack_writer::append_item(std::uint64_t first, std::uint64_t number,
+                                                                std::size_t number_bytes, std::string_view bytes) {
+  constexpr std::size_t most_spare_bytes = 4096;
+  const auto size = 1 + number_bytes + bytes.size();
+  const auto behind = bytes_behind(size);
+  const auto begin = std::exchange(used_, used_ + size + behind);
+  if (used_ > items_.size())
+    items_.resize(used_ + std::min(8 * used_, most_spare_bytes));
+  auto* to = &items_[begin];
+  *to++ = static_cast<char>(first);
+  for (; number_bytes > 0; --number_bytes, number >>= 8)
+    *to++ = static_cast<char>(number);
+  to += bytes.copy(to, bytes.size());
+  for (auto left = behind; left > 0; --left)
+    *to++ = static_cast<char>((size >> 7 * (left - 1) & 127) | (left == behind ? 0 : 128));
   ++count_;
 }
 
+void listpack_writer::append(std::int64_t number) {
+  const auto bits = static_cast<std::uint64_t>(number);
+  if (number >= 0 && number < 128)
+    return append_item(bits, 0, 0);
+  if (number >= -4096 && number < 4096)
+    return append_item(small_number | (bits >> 8 & 31), bits, 1);
+  const auto size = size_for(number, {2, 3, 4});
+  append_item(size == 8 ? number_of_8 : number_of_2 + size - 2, bits, size);
+}
+
+void listpack_writer::append(std::string_view item) {
+  if (!item.empty() && item.front() <= '9')
+    if (const auto number = strict_integer(item))
+      return append(*number);
+  if (item.size() < 64)
+    return append_item(short_text | item.size(), 0, 0, item);
+  if (item.size() < 4096)
+    return append_item(text | item.size() >> 8, item.size(), 1, item);
+  append_item(long_text, item.size(), 4, item);
+}
+
 std::size_t listpack_writer::size() const {
-  return head_bytes + items_.size() + 1;
+  return head_bytes + used_ + 1;
 }
 
 std::string listpack_writer::take() {
@@ -278,9 +268,9 @@ std::string listpack_writer::take() {
   all.reserve(size());
   append_number(all, size(), 4);
   append_number(all, std::min(count_, is_not_counted), 2);
-  all += items_;
+  all.append(items_, 0, used_);
   all += static_cast<char>(end_mark);
-  items_.clear();
+  used_ = 0;
   count_ = 0;
   return all;
 }

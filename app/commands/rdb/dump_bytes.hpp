@@ -77,9 +77,11 @@ public:
   [[nodiscard]] std::string take();
 
 private:
-  void end_item(std::size_t begin);
+  /// Appends an item: its first byte, so many low bytes of a number, its text, and its size.
+  void append_item(std::uint64_t first, std::uint64_t number, std::size_t number_bytes, std::string_view bytes = {});
 
-  std::string items_;
+  std::string items_; ///< With spare bytes behind `used_`: an append for each part of an item would be slow.
+  std::size_t used_ = 0;
   std::uint64_t count_ = 0;
 };
 

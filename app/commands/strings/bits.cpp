@@ -1,6 +1,7 @@
 // Strings as rows of bits.
 #include "app/commands/strings/bits.hpp"
 
+#include "app/commands/strings/bit_loops.hpp"
 #include "app/commands/table.hpp"
 #include "app/kv/command.hpp"
 #include "app/protocol/integer.hpp"
@@ -10,7 +11,10 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 namespace troupe::commands {
 
@@ -130,11 +134,13 @@ void bitcount(call& c) {
     return c.reply.integer(0);
   if (c.size() == 3)
     call::refuse(syntax_error);
-  std::int64_t count = 0;
-  walk_words(*bytes, range_of(c, 2, *bytes, true), [&](std::uint64_t, std::uint64_t word, std::uint64_t mask) {
-    count += std::popcount(word & mask);
-    return true;
-  });
+  auto range = range_of(c, 2, *bytes, true);
+  std::uint64_t count = 0;
+  while (range.first < range.end && range.first % 8 != 0)
+    count += bit_at(*bytes, range.first++) ? 1 : 0;
+  while (range.first < range.end && range.end % 8 != 0)
+    count += bit_at(*bytes, --range.end) ? 1 : 0;
+  count += count_bits(bytes->substr(range.first / 8, (range.end - range.first) / 8));
   c.reply.integer(count);
 }
 
@@ -160,46 +166,37 @@ void bitpos(call& c) {
 // -- combining
 // ---------------------------------------------------------------------------------------------------------
 
-void bitop(call& c) {
-  const bool is_not = c.is(1, "not");
-  const bool is_and = c.is(1, "and");
-  const bool is_xor = c.is(1, "xor");
-  if (!is_not && !is_and && !is_xor && !c.is(1, "or"))
+bit_operation bit_operation_of(const call& c) {
+  if (c.is(1, "and"))
+    return bit_operation::both;
+  if (c.is(1, "or"))
+    return bit_operation::either;
+  if (c.is(1, "xor"))
+    return bit_operation::differ;
+  if (!c.is(1, "not"))
     call::refuse(syntax_error);
-  if (is_not && c.size() != 4)
+  if (c.size() != 4)
     call::refuse("ERR BITOP NOT must be called with a single source key.");
-  std::string result{c.string(c[3]).value_or("")};
-  if (is_not)
-    std::transform(result.begin(), result.end(), result.begin(), [](char each) { return static_cast<char>(~each); });
-  auto zeros_from = result.size(); // With AND, all bytes from here on are 0.
+  return bit_operation::invert;
+}
+
+void bitop(call& c) {
+  const auto how = bit_operation_of(c);
+  std::vector<std::string_view> sources{c.string(c[3]).value_or("")};
+  auto size = sources.front().size();
   for (const auto key : c.arguments.subspan(4)) {
-    // Shorter strings count as if zeros followed.
-    const auto other = c.string(key).value_or("");
+    const auto other = sources.emplace_back(c.string(key).value_or(""));
     c.spend(other.size());
-    const auto shared = std::min(result.size(), other.size());
-    const auto combine = [&](auto how) {
-      std::transform(other.begin(), other.begin() + static_cast<std::ptrdiff_t>(shared), result.begin(), result.begin(),
-                     how);
-    };
-    if (is_and) {
-      combine([](char a, char b) { return static_cast<char>(a & b); });
-      if (shared < zeros_from)
-        std::fill_n(&result[shared], zeros_from - shared, '\0');
-      zeros_from = std::min(zeros_from, shared);
-      result.resize(std::max(result.size(), other.size()));
-      continue;
-    }
-    if (is_xor)
-      combine([](char a, char b) { return static_cast<char>(a ^ b); });
-    else
-      combine([](char a, char b) { return static_cast<char>(a | b); });
-    result += other.substr(shared);
+    size = std::max(size, other.size());
   }
-  if (result.empty()) {
+  if (size == 0) {
     c.erase(c[2]);
     return c.reply.integer(0);
   }
-  c.require_memory(result.size(), c.db.find(c[2]));
+  const auto buffer = std::make_unique_for_overwrite<char[]>(size);
+  combine_bits(how, std::move(sources), {buffer.get(), size});
+  const std::string_view result{buffer.get(), size};
+  c.require_memory(size, c.db.find(c[2]));
   auto* const feed = c.all.context().feed;
   if (c.db.erase(c[2]))
     c.all.context().feed = nullptr; // The key is not new.

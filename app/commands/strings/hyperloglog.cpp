@@ -33,12 +33,17 @@ std::vector<std::string_view> distinct_keys(const call& c) {
 
 void pfadd(call& c) {
   const auto old = sketch(c, c[1]);
+  auto elements = c.arguments.subspan(2);
+  while (old && !elements.empty() && !hyperloglog::may_raise(*old, hyperloglog::sight_of(elements.front())))
+    elements = elements.subspan(1);
+  if (old && elements.empty()) // Most calls on a large count end here, without a copy.
+    return c.reply.integer(0);
   auto bytes = old ? std::string{*old} : hyperloglog::empty();
   bool is_changed = !old;
   // Each `raise` walks a sparse string. Of many elements, those that cannot raise their register are left out.
   constexpr std::size_t many = 64;
   const auto raised = c.size() > many ? std::make_unique<hyperloglog::registers>() : nullptr;
-  for (const auto element : c.arguments.subspan(2)) {
+  for (const auto element : elements) {
     const auto seen = hyperloglog::sight_of(element);
     if (raised && (*raised)[seen.place] >= seen.value)
       continue;
@@ -82,9 +87,7 @@ void pfmerge(call& c) {
   auto bytes = old ? std::string{*old} : hyperloglog::empty();
   if (is_dense)
     hyperloglog::make_dense(bytes);
-  for (std::size_t place = 0; place < most.size(); ++place)
-    if (most[place] != 0)
-      hyperloglog::raise(bytes, {place, most[place]});
+  hyperloglog::raise_all(bytes, most);
   hyperloglog::forget_count(bytes);
   c.db.put_in_place(c[1], bytes);
   c.notify(event_class::string, "pfadd");

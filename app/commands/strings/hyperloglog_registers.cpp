@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <cstring>
+#include <numeric>
+#include <utility>
 
 namespace troupe::commands::hyperloglog {
 
@@ -65,6 +68,52 @@ void set_dense(std::string& bytes, sight seen) {
     bytes[at + 1] = static_cast<char>(bytes[at + 1] ^ static_cast<char>(change >> 8));
 }
 
+// A word holds eight registers: packed in its six low bytes, or one in each byte. A block is four such words.
+// The words of the last block would reach beyond the string, so its registers are taken singly.
+constexpr std::size_t block_registers = sizeof(kv::four_words);
+constexpr std::size_t registers_in_blocks =
+    std::endian::native == std::endian::little ? register_count - block_registers : 0;
+
+void merge_dense(registers& most, std::string_view bytes) {
+  const auto word_at = [](const char* packed) {
+    std::uint64_t word = 0;
+    std::memcpy(&word, packed, sizeof word);
+    return word;
+  };
+  for (std::size_t place = 0; place < registers_in_blocks; place += block_registers) {
+    const auto* packed = bytes.data() + header_bytes + place * register_bits / 8;
+    kv::four_words words{word_at(packed), word_at(packed + 6), word_at(packed + 12), word_at(packed + 18)};
+    words = (words & 0x0000000000ffffff) | (words << 8 & 0x00ffffff00000000);
+    words = (words & 0x00000fff00000fff) | (words << 4 & 0x0fff00000fff0000);
+    words = (words & 0x003f003f003f003f) | (words << 2 & 0x3f003f003f003f00);
+    std::array<std::uint8_t, block_registers> values;
+    std::memcpy(values.data(), &words, sizeof words);
+    for (std::size_t i = 0; i < block_registers; ++i)
+      most[place + i] = std::max(most[place + i], values[i]);
+  }
+  for (auto place = registers_in_blocks; place < register_count; ++place)
+    most[place] = std::max(most[place], dense_at(bytes, place));
+}
+
+void assign_dense(std::string& bytes, const registers& all) {
+  auto* packed = bytes.data() + header_bytes;
+  const auto put_word = [&](std::uint64_t word) {
+    std::memcpy(std::exchange(packed, packed + register_bits), &word, sizeof word);
+  };
+  for (std::size_t place = 0; place < registers_in_blocks; place += block_registers) {
+    kv::four_words words;
+    std::memcpy(&words, &all[place], sizeof words);
+    words = (words & 0x003f003f003f003f) | (words & 0x3f003f003f003f00) >> 2;
+    words = (words & 0x00000fff00000fff) | (words & 0x0fff00000fff0000) >> 4;
+    words = (words & 0x0000000000ffffff) | (words & 0x00ffffff00000000) >> 8;
+#pragma GCC unroll 4
+    for (int i = 0; i < 4; ++i)
+      put_word(words[i]);
+  }
+  for (auto place = registers_in_blocks; place < register_count; ++place)
+    set_dense(bytes, {place, all[place]});
+}
+
 // -- sparse
 // ------------------------------------------------------------------------------------------------------------
 
@@ -75,7 +124,7 @@ struct run {
   std::size_t bytes; ///< What it takes.
 };
 
-run run_at(std::string_view bytes, std::size_t at) {
+[[gnu::always_inline]] inline run run_at(std::string_view bytes, std::size_t at) {
   const unsigned first = static_cast<unsigned char>(bytes[at]);
   if (first >= 0x80)
     return {(first >> 2 & 31) + 1, (first & 3) + 1, 1};
@@ -97,16 +146,17 @@ void append_run(std::string& out, unsigned value, std::size_t length) {
     out.append({static_cast<char>(0x40 | less >> 8), static_cast<char>(less)});
 }
 
-/// Calls `see(run)` with all of them. Throws `refused` unless they are as many registers as there must be.
-template <class F>
-void walk_runs(std::string_view bytes, F see) {
+/// Throws `refused` unless the runs have as many registers as there must be.
+void merge_sparse(registers& most, std::string_view bytes) {
   std::size_t place = 0;
   for (auto at = header_bytes; at < bytes.size();) {
     const auto each = run_at(bytes, at);
     place += each.length;
     if (place > register_count)
       refuse_damaged();
-    see(each);
+    if (each.value != 0) // Two bytes may stand for all registers.
+      for (auto i = place - each.length; i < place; ++i)
+        most[i] = std::max(most[i], static_cast<std::uint8_t>(each.value));
     at += each.bytes;
   }
   if (place != register_count)
@@ -158,6 +208,20 @@ std::optional<bool> raise_sparse(std::string& bytes, sight seen) {
   return true;
 }
 
+/// Returns how many registers have each value.
+std::array<double, 64> histogram_of(const registers& all) {
+  constexpr std::size_t ways = 8; // Neighbours are often equal, and would wait for each other at one counter.
+  std::array<std::array<std::uint32_t, ways>, 64> counts{};
+  for (std::size_t place = 0; place < register_count; place += ways)
+#pragma GCC unroll 8
+    for (std::size_t way = 0; way < ways; ++way)
+      ++counts[all[place + way]][way];
+  std::array<double, 64> sums{};
+  for (std::size_t value = 0; value < sums.size(); ++value)
+    sums[value] = std::accumulate(counts[value].begin(), counts[value].end(), 0U);
+  return sums;
+}
+
 } // namespace
 
 sight sight_of(std::string_view element) {
@@ -197,38 +261,36 @@ bool raise(std::string& bytes, sight seen) {
   return true;
 }
 
+bool may_raise(std::string_view bytes, sight seen) {
+  return !is_dense(bytes) || dense_at(bytes, seen.place) < seen.value;
+}
+
+void raise_all(std::string& bytes, const registers& most, kv::instruction_set instructions) {
+  if (!is_dense(bytes)) { // The runs depend on the order of the changes.
+    registers old{};
+    merge_into(old, bytes);
+    for (std::size_t place = 0; place < register_count && !is_dense(bytes); ++place)
+      if (most[place] > old[place])
+        raise(bytes, {place, most[place]});
+  }
+  if (is_dense(bytes))
+    kv::run_with(instructions, [&] { assign_dense(bytes, most); });
+}
+
 void make_dense(std::string& bytes) {
   if (is_dense(bytes))
     return;
-  std::string dense{bytes, 0, header_bytes};
-  dense[encoding_at] = 0;
-  dense.resize(dense_bytes);
-  std::size_t place = 0;
-  walk_runs(bytes, [&](const run& each) {
-    for (const auto end = place + each.length; place < end; ++place)
-      if (each.value != 0)
-        set_dense(dense, {place, static_cast<std::uint8_t>(each.value)});
-  });
-  bytes = std::move(dense);
+  registers all{};
+  merge_into(all, bytes);
+  bytes[encoding_at] = 0;
+  bytes.resize(dense_bytes);
+  assign_dense(bytes, all);
 }
 
-void merge_into(registers& most, std::string_view bytes) {
-  std::size_t place = 0;
-  const auto take = [&](unsigned value) {
-    most[place] = std::max(most[place], static_cast<std::uint8_t>(value));
-    ++place;
-  };
+void merge_into(registers& most, std::string_view bytes, kv::instruction_set instructions) {
   if (is_dense(bytes))
-    while (place < register_count)
-      take(dense_at(bytes, place));
-  else
-    walk_runs(bytes, [&](const run& each) {
-      if (each.value == 0)
-        place += each.length; // Two bytes may stand for all registers.
-      else
-        for (std::size_t i = 0; i < each.length; ++i)
-          take(each.value);
-    });
+    return kv::run_with(instructions, [&] { merge_dense(most, bytes); });
+  merge_sparse(most, bytes);
 }
 
 std::string runs_of(std::string_view bytes) {
@@ -273,9 +335,7 @@ void forget_count(std::string& bytes) {
 std::uint64_t estimate(const registers& all) {
   constexpr double count = register_count;
   constexpr std::size_t most = 50; // Bits of the hash that do not choose the register.
-  std::array<double, 64> with_value{};
-  for (const auto each : all)
-    ++with_value[each];
+  const auto with_value = histogram_of(all);
 
   const auto sigma = [](double x) {
     double factor = 1;

@@ -12,6 +12,8 @@
 /// set.
 #pragma once
 
+#include "app/kv/instruction_sets.hpp"
+
 #include <array>
 #include <cstddef>
 #include <cstdint>
@@ -41,10 +43,15 @@ struct sight {
 
 /// Says whether the register was less. A sparse one that grows too long becomes dense.
 bool raise(std::string& bytes, sight seen);
+/// Returns false if `raise` would certainly change nothing. Takes constant time.
+[[nodiscard]] bool may_raise(std::string_view bytes, sight seen);
+/// Does what `raise` would do for each register in turn. `bytes` must have been merged into `most`.
+void raise_all(std::string& bytes, const registers& most,
+               kv::instruction_set instructions = kv::best_instruction_set());
 void make_dense(std::string& bytes);
 
 /// Raises each of `most` to what `bytes` has.
-void merge_into(registers& most, std::string_view bytes);
+void merge_into(registers& most, std::string_view bytes, kv::instruction_set instructions = kv::best_instruction_set());
 /// Sparse runs as PFDEBUG shows them, whether or not they make sense.
 [[nodiscard]] std::string runs_of(std::string_view bytes);
 

@@ -11,8 +11,8 @@
 
 namespace troupe::commands {
 
-/// Shorter strings are copied: that takes a few microseconds.
-inline constexpr std::size_t least_shared_bytes = std::size_t{256} << 10;
+/// Shorter strings are copied: that costs less than sharing them.
+inline constexpr std::size_t least_shared_bytes = std::size_t{8} << 10;
 
 /// Whether the present reply may share that string. It would hold the key as well, which no bound counts.
 [[nodiscard]] inline bool is_shared(const kv::apply_context& context, const kv::record& string) {
