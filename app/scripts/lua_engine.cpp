@@ -2,7 +2,6 @@
 
 #include "app/commands/rdb/dump_values.hpp"
 #include "app/commands/rdb/rdb_marks.hpp"
-#include "app/commands/scripts/function_statistics.hpp"
 #include "app/commands/subcommands.hpp"
 #include "app/scripts/script_commands.hpp"
 #include "app/scripts/shebang.hpp"
@@ -185,8 +184,7 @@ private:
     const bool has_completed = has_function_completed(*library, c_[1], c_.all.scripts(), request_.attached != nullptr);
     request_.last_script = function->name;
     refuse_if_suspect(has_completed);
-    if (request_.limits.watch != nullptr)
-      request_.limits.watch->set_label(commands::function_label(function->name, c_.arguments));
+    host_.name_function(function->name);
     host_.begin(function->flags, is_read_only_, with.keys);
     auto reply = lua_.call({library->digest, library->code}, function->name, with, host_);
     if (request_.attached != nullptr && !has_completed)

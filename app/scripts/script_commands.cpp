@@ -1,6 +1,7 @@
 #include "app/scripts/script_commands.hpp"
 
 #include "app/commands/limit_errors.hpp"
+#include "app/commands/scripts/function_statistics.hpp"
 #include "app/commands/slot_rules.hpp"
 #include "app/kv/hash.hpp"
 #include "app/protocol/integer.hpp"
@@ -16,6 +17,7 @@ namespace troupe::scripts {
 namespace {
 
 constexpr duration library_time = std::chrono::milliseconds{500};
+constexpr duration time_without_label = std::chrono::milliseconds{1};
 constexpr std::string_view not_from_script = "ERR This Redis command is not allowed from script";
 
 std::string_view denial_words(std::string_view reason) {
@@ -163,6 +165,8 @@ void script_commands::execute_in_store(const commands::command& row, command_wor
   if (row.has(commands::seeded))
     header.seed = draw_seed(outer_, request_);
   const auto began = row.is_write() ? options_.clock() : instant{};
+  if (!row.has(commands::fast) && row.name != "set") // One such command may take long.
+    set_label();
   rest();
   auto& context = outer_.all.context();
   const auto effects_before = request_.effects.steps().size();
@@ -233,6 +237,12 @@ void script_commands::rest() const {
     request_.limits.watch->rest();
 }
 
+void script_commands::set_label() {
+  if (!unlabelled_function_.empty() && request_.limits.watch != nullptr)
+    request_.limits.watch->set_label(commands::function_label(unlabelled_function_, outer_.arguments));
+  unlabelled_function_.clear();
+}
+
 duration script_commands::used_time(instant now) const {
   const auto& times = *request_.times;
   return options_.processor_time ? options_.processor_time() - times.processor_before : now - times.began;
@@ -246,9 +256,8 @@ void script_commands::begin_library() {
 }
 
 // Reading the processor time takes a system call. It runs no faster than the clock, so it is seldom needed.
-bool script_commands::is_time_over() {
+bool script_commands::is_time_over(instant now) {
   auto& times = *request_.times;
-  const auto now = options_.clock();
   if (now < times.next_look)
     return false;
   const auto used = used_time(now);
@@ -271,7 +280,10 @@ std::string script_commands::why_to_stop() {
     return size_error_;
   if (request_.effects.steps().size() > request_.most_bytes)
     return request_.too_large();
-  if (!is_time_over())
+  const auto now = options_.clock();
+  if (now - request_.times->began >= time_without_label)
+    set_label();
+  if (!is_time_over(now))
     return {};
   if (most_time_ < request_.limits.time)
     return "ERR FUNCTION LOAD timeout: the library ran for more than 500 ms; nothing was done";

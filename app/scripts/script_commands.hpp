@@ -21,6 +21,9 @@ public:
   /// Applies the flags of the script, which has none without a shebang. Throws `refused` if it may not begin.
   void begin(std::optional<kv::script_flags> flags, bool is_read_only_command, command_words keys);
 
+  /// Names the function for FUNCTION STATS. A label costs two messages, so it is set only once the call may be long.
+  void name_function(std::string_view name) { unlabelled_function_ = name; }
+
   /// Gives a library of FUNCTION LOAD half a second of processor time, as Redis does.
   void begin_library() override;
 
@@ -42,7 +45,8 @@ private:
   [[nodiscard]] std::string why_too_large(const commands::command* row, command_words arguments) const;
   [[nodiscard]] std::string_view why_not_in_shard(const commands::command& row, command_words arguments) const;
   [[nodiscard]] duration used_time(instant now) const;
-  [[nodiscard]] bool is_time_over();
+  [[nodiscard]] bool is_time_over(instant now);
+  void set_label();
   void execute_in_store(const commands::command& row, command_words arguments, bool resp3, std::string& reply);
   void answer_without_store(const commands::command& row, command_words arguments, commands::reply_writer reply);
 
@@ -56,6 +60,7 @@ private:
   duration most_time_ = request_.limits.time; ///< Since the request began.
   bool only_reads_ = false;
   bool ignores_full_memory_ = false;
+  std::string unlabelled_function_;
   std::string size_error_; ///< Of a command that was too large. It ends the script.
 };
 

@@ -5,6 +5,7 @@
 #include "app/store/store.hpp"
 #include "app/store/transaction.hpp"
 #include "app/store/watching.hpp"
+#include "troupe/evaluation_watch.hpp"
 
 #include <doctest/doctest.h>
 
@@ -100,6 +101,24 @@ struct replicas {
 const std::string library = "#!lua name=l\nredis.register_function('f',function(k) return redis.call('incr',k[1]) end)";
 
 } // namespace
+
+TEST_CASE("A function gets its label only once it may take long") {
+  const auto labels_of = [](const std::string& body, duration step) {
+    replicas both{highest_feature_level};
+    both.ask({"FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f',function() " + body + " return 1 end)"});
+    int labels = 0;
+    evaluation_watch watch;
+    watch.set_label_sender([&](const std::string& label) { labels += label.empty() ? 0 : 1; });
+    both.limits.watch = &watch;
+    both.step = step;
+    CHECK(both.ask({"FCALL", "f", "0"}) == ":1\r\n");
+    CHECK(watch.label().empty());
+    return labels;
+  };
+  CHECK(labels_of("redis.call('set','k',1) redis.call('incr','k')", {}) == 0);
+  CHECK(labels_of("redis.call('keys','*')", {}) == 1);
+  CHECK(labels_of("for i=1,5e4 do end", std::chrono::microseconds{50}) == 1);
+}
 
 TEST_CASE("A replica without Lua repeats what a script has done by chance") {
   replicas both;
