@@ -148,6 +148,21 @@ class LockScript(Counted):
         return float(next(csv.DictReader(lines.splitlines()))["rps"])
 
 
+class FunctionCalls(Counted):
+    """Pipelines call a function that does nothing."""
+
+    first_requests = 20000
+
+    def send(self, server: Server, requests: int) -> float:
+        assert isinstance(server, (Troupe, Redis))
+        port = server.port()
+        if server not in self.rates:
+            ask(port, "FUNCTION", "LOAD", "#!lua name=bench\nredis.register_function('one', function() return 1 end)")
+        lines = run_client(["redis-benchmark", "-p", str(port), "-c", "64", "-P", "32", "-n", str(requests), "--csv",
+                            "fcall", "one", "0"])
+        return float(next(csv.DictReader(lines.splitlines()))["rps"])
+
+
 class BullJobs(Counted):
     """One Node.js process adds empty jobs to a BullMQ queue and does them, 64 at a time."""
 

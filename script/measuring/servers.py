@@ -145,15 +145,16 @@ class TroupeStatus(TypedDict):
 
 class Troupe(Processes):
     """Nodes of one cluster. Clients reach node N at `base` + N, other nodes at `base` + 20 + N.
-    In `options`, {id} is N. `under[N]` is a command that runs node N."""
+    In `options`, {id} is N. `under[N]` is a command that runs node N. The others dial `proxies[N]`, if given."""
 
     def __init__(self, program: str, directory: str, base: int, voters: int = 3, options: Sequence[str] = (),
-                 under: Mapping[int, Sequence[str]] = {}) -> None:
+                 under: Mapping[int, Sequence[str]] = {}, proxies: Mapping[int, int] = {}) -> None:
         super().__init__(directory)
         self.base, self.voters = base, voters
-        peers = ",".join(f"{i}={self.address(20 + i)}" for i in range(1, voters + 1))
+        peers = ",".join(f"{i}=127.0.0.1:{proxies.get(i, base + 20 + i)}" for i in range(1, voters + 1))
         self.commands = [[*under.get(i, ()), program, "node", "--id", str(i), "--peers", peers,
                           "--client", self.address(i), "--data", f"{directory}/{i}", "--log-level", "warn",
+                          *(["--listen", self.address(20 + i)] if i in proxies else []),
                           *(word.replace("{id}", str(i)) for word in options)]
                          for i in range(1, voters + 1)]
         for number, command in enumerate(self.commands, 1):
@@ -193,13 +194,14 @@ class Troupe(Processes):
 class Redis(Processes):
     """One master, which syncs its log before it answers. Its replicas sync theirs, and listen on the next ports."""
 
-    def __init__(self, directory: str, port: int, replicas: int = 0, under: Sequence[str] = ()) -> None:
+    def __init__(self, directory: str, port: int, replicas: int = 0, under: Sequence[str] = (),
+                 program: str = "redis-server") -> None:
         super().__init__(directory)
         self.at, self.replicas = port, replicas
         for number in range(replicas + 1):
             os.makedirs(place := f"{directory}/{number}", exist_ok=True)
             role = ["--replicaof", "127.0.0.1", str(port)] if number > 0 else ["--repl-diskless-sync-delay", "0"]
-            self.start([*under, "redis-server", "--port", str(port + number), "--bind", "127.0.0.1", "--dir", place,
+            self.start([*under, program, "--port", str(port + number), "--bind", "127.0.0.1", "--dir", place,
                         "--save", "", "--appendonly", "yes", "--appendfsync", "always",
                         "--auto-aof-rewrite-percentage", "0", *role], f"redis-{number}")
 

@@ -8,7 +8,7 @@ import subprocess
 import time
 from typing import NamedTuple
 
-from measuring.loads import Speed, run_client
+from measuring.loads import ClosedLoop, Speed, run_client
 from measuring.preparing import say
 from measuring.servers import Impossible, Processes, Troupe, ask, running
 from measuring.table import markdown, middle, number
@@ -17,6 +17,27 @@ COPIES = 3
 CLIENTS_PER_NODE = 32
 MOVED_KEYS = 100_000  # Of 1,000 bytes each.
 FIRST_SLOT_TAG = next(f"{{{i}}}" for i in itertools.count() if binascii.crc_hqx(str(i).encode(), 0) % 16384 == 0)
+
+
+def await_groups(nodes: Troupe) -> None:
+    def has_settled() -> bool:
+        shards = json.loads(ask(nodes.base + 1, "TROUPE", "STATUS"))["shards"]
+        return shards["to_move"] == 0 and len(shards["groups"]) == nodes.voters and all(
+            group["leader"] == group["members"][0] for group in shards["groups"])
+
+    nodes.until("the founding of groups", has_settled)
+
+
+class ShardedSets(ClosedLoop):
+    """Plain clients write to all shards through one node."""
+
+    def __init__(self, pipeline: int) -> None:
+        super().__init__("set", 64, pipeline)
+
+    def send(self, server: Processes, requests: int) -> float:
+        if isinstance(server, Troupe) and server not in self.rates:
+            await_groups(server)
+        return super().send(server, requests)
 
 
 class Sharded(Troupe):
@@ -30,13 +51,8 @@ class Sharded(Troupe):
         self.entry = base + 11
         self.program = program
 
-    def has_settled(self) -> bool:
-        shards = json.loads(ask(self.base + 1, "TROUPE", "STATUS"))["shards"]
-        return shards["to_move"] == 0 and len(shards["groups"]) == self.voters and all(
-            group["leader"] == group["members"][0] for group in shards["groups"])
-
     def await_ready(self) -> None:
-        self.until("the founding of groups", self.has_settled)
+        await_groups(self)
 
     def move_first_slot(self) -> list[str]:
         return [self.program, "shard", "move", "0", "2", "--at", self.address(1)]
@@ -90,8 +106,8 @@ def write(cluster: Processes, nodes: int, writes: int, *options: str) -> Written
 
 
 def used_mebibytes(ports: list[int], nodes: int) -> float:
-    """Returns the memory of the fullest node."""
-    used = [float(ask(port, "INFO", "memory").split("used_memory:")[1].split()[0]) for port in ports]
+    """Returns the resident memory of the fullest node."""
+    used = [float(ask(port, "INFO", "memory").split("used_memory_rss:")[1].split()[0]) for port in ports]
     return max(by_node(used, nodes)) / 2 ** 20
 
 

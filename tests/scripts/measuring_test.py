@@ -4,6 +4,7 @@ import importlib.machinery
 import importlib.util
 import io
 import os
+import socket
 import subprocess
 import sys
 import unittest
@@ -11,7 +12,7 @@ import unittest
 sys.dont_write_bytecode = True
 SCRIPTS = os.path.abspath(f"{os.path.dirname(__file__)}/../../script")
 sys.path.insert(0, SCRIPTS)  # The imports below are found there.
-from measuring import quiet  # noqa: E402
+from measuring import costs, quiet  # noqa: E402
 from measuring.instructions import Counts, read_profile  # noqa: E402
 from measuring.loads import Speed, figure  # noqa: E402
 from measuring.servers import Etcd, Impossible  # noqa: E402
@@ -111,10 +112,11 @@ class Tables(unittest.TestCase):
             self.assertEqual(done.stdout.splitlines()[1].count("---"), columns)
 
     def test_servers_that_do_not_start_leave_a_table_that_says_so(self):
-        done = run("compare", "--rows", "set-1", TROUPE_BUILD="/nowhere")
+        done = run("compare", "--rows", "set-1,items", TROUPE_BUILD="/nowhere")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("| SET, 1 client | redis | not measured: "
                       "TROUPE_BUILD=/nowhere: there is no program bin/troupe |", done.stdout)
+        self.assertIn("items: not measured: TROUPE_BUILD=/nowhere", done.stdout)
 
 
 class Profiles(unittest.TestCase):
@@ -141,6 +143,12 @@ class QuietRounds(unittest.TestCase):
 
 
 class Requests(unittest.TestCase):
+    def test_a_pipeline_with_an_error_is_no_measurement(self):
+        client, server = socket.socketpair()
+        with client, server, self.assertRaisesRegex(Impossible, "^OOM full$"):
+            server.sendall(b"-OOM full\r\n$7\r\nthe-end\r\n")
+            costs.send(client, ["SET k v"])
+
     def test_etcd_is_asked_in_its_own_format(self):
         self.assertEqual(Etcd.framed(b"key", b"x" * 200),
                          b"\0\0\0\0\xd0" + b"\x0a\x03key" + b"\x12\xc8\x01" + b"x" * 200)
