@@ -72,6 +72,11 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
                       "$<$<CONFIG:Release>:-Wno-stringop-overflow;-Wno-stringop-overread>")
 endif()
 
+# The library links into shared objects. All targets get these flags, because they share precompiled headers.
+# Nobody replaces Troupe's functions at load time, so they may still be inlined. Thread-local variables keep the default
+# model, which works after any dlopen. In a program, the linker turns its calls into plain loads.
+add_compile_options(-fPIC -fno-semantic-interposition)
+
 # Floors from the bottom up; cmake/check_layers.cmake holds includes to them.
 add_subdirectory(messages)
 add_subdirectory(persistence)

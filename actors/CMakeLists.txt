@@ -7,6 +7,7 @@ set(actors
     node.cpp
     running_node.cpp
     managed_node.cpp
+    node_snapshots.cpp
     durable_peer.cpp
     peer/peer.cpp
     replicator/replicator.cpp
@@ -15,6 +16,8 @@ set(actors
     applier/applier.cpp
     port/port.cpp
     port/courier.cpp
+    port/effect_relay.cpp
+    port/remote_guard.cpp
     port/typed_machine.cpp
     port/typed_requests.cpp
     loop/event_loop.cpp

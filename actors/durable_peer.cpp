@@ -108,7 +108,7 @@ struct durable_peer::inside {
 
   inside(caf::actor_system& system, const node_config& given, node_options options)
       : config{given}, observer{given.http ? given.http(given) : nullptr},
-        running(system, *files, std::move(options), nullptr, end_handler_of(given)) {
+        running(system, *files, std::move(options), nullptr, end_handler_of(given, with_bare_peer_names)) {
     if (observer)
       observer->attach(system, running);
     auto peer = running.peer();
@@ -136,9 +136,11 @@ void durable_peer::reload_certificates() {
   renew_certificates(inside_->config, inside_->acceptor, inside_->observer.get());
 }
 
-durable_peer make(caf::actor_system& system, const node_config& config, service_actor service) {
+durable_peer make(caf::actor_system& system, const node_config& config, service_actor service) try {
   auto options = options_with_service(config, std::move(service));
   return durable_peer{std::make_unique<durable_peer::inside>(system, config, std::move(options))};
+} catch (...) {
+  rethrow_renamed(with_bare_peer_names);
 }
 
 } // namespace troupe

@@ -1,5 +1,7 @@
 #include "actors/logging.hpp"
 
+#include "messages/library_names.hpp"
+
 #include <spdlog/sinks/stdout_sinks.h>
 
 #include <utility>
@@ -27,7 +29,17 @@ std::shared_ptr<spdlog::logger>& present() {
   return logger;
 }
 
+bool has_server_names = false;
+
 } // namespace
+
+void log_server_names() {
+  has_server_names = true;
+}
+
+std::string for_log(std::string_view text) {
+  return has_server_names ? std::string{text} : with_library_names(std::string{text});
+}
 
 spdlog::logger& logs() {
   return *present();

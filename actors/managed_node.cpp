@@ -3,14 +3,17 @@
 
 #include "actors/link/tickets.hpp"
 #include "actors/link/url_password.hpp"
+#include "actors/node_snapshots.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/peer/validate.hpp"
 #include "actors/port/courier.hpp"
+#include "actors/port/effect_relay.hpp"
 #include "actors/port/port.hpp"
 #include "actors/running_node.hpp"
 #include "messages/features.hpp"
 #include "messages/shard_map.hpp"
 #include "persistence/file_system.hpp"
+#include "persistence/node_backup.hpp"
 #include "troupe/node.hpp"
 #include "troupe/node_port.hpp"
 #include "troupe/replicated_machine.hpp"
@@ -62,6 +65,7 @@ node_config with_ticket(node_config config) {
 node_config with_shards(node_config config, const sharding::setup& shards) {
   const auto& options = shards.options;
   require(shards.factory != nullptr, "there is no shard_factory");
+  require(config.reads.what == read_policy::kind::leader, "a sharded_node reads at the leaders; leave reads unset");
   require(options.shards >= 1 && options.shards <= most_shards,
           "shards must be from 1 to " + std::to_string(most_shards));
   require(options.replicas >= 1 && (!config.ticket.empty() || options.replicas <= config.peers.size()),
@@ -96,6 +100,8 @@ void require_sound(const node_config& config) {
               + std::to_string(highest_feature_level));
   require(config.options.times.read_lease == duration::zero() || config.max_feature_level >= 2,
           "options.times.read_lease needs feature level 2; set max_feature_level = 2");
+  require((config.reads.what == read_policy::kind::stale) == (config.reads.max_age > duration::zero()),
+          "reads.max_age must be positive for stale reads, and 0 for all others");
   constexpr auto least_segment = std::size_t{4} << 10;
   constexpr auto most_segment = std::size_t{1} << 30;
   require(config.segment_bytes >= least_segment && config.segment_bytes <= most_segment,
@@ -197,16 +203,33 @@ node_options checked_options(const node_config& config) {
   return options_of(config, nullptr, nullptr);
 }
 
-node_end_handler end_handler_of(const node_config& config) {
-  return config.on_end ? config.on_end : end_process;
+node_end_handler end_handler_of(const node_config& config, renamer rename) {
+  return [then = config.on_end ? config.on_end : end_process, rename](node_end end) {
+    end.words = rename(std::move(end.words));
+    then(end);
+  };
 }
 
-void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer) {
+void rethrow_renamed(renamer rename) {
+  try {
+    throw;
+  } catch (const storage_error& failure) {
+    throw storage_error{failure.file(), failure.offset(), rename(failure.why()), failure.kind(), failure.records()};
+  } catch (const listen_error& failure) {
+    throw listen_error{rename(failure.what())};
+  } catch (const tls_error& failure) {
+    throw tls_error{rename(failure.what())};
+  }
+}
+
+void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer) try {
   if (const auto loaded = credentials_of(config)) {
     caf::anon_send(acceptor, credentials_reloaded{loaded});
     if (observer != nullptr)
       observer->renew(loaded);
   }
+} catch (...) {
+  rethrow_renamed();
 }
 
 /// Members end in the reverse order: first the node, last what its actors use.
@@ -222,6 +245,7 @@ struct node::inside {
   node_port_actor port;
   port_actor public_port;
   caf::actor courier; ///< Null without an agenda.
+  caf::actor relay;   ///< Likewise.
   std::string bound;
   acceptor_actor acceptor;
   sharding::shard_handle shards; ///< Null unless the node is sharded.
@@ -230,19 +254,23 @@ struct node::inside {
   std::once_flag stopped;
 
   inside(caf::actor_system* given, const node_config& config, const std::shared_ptr<state_machine>& machine,
-         const typed_parts::typed_interface* typed = nullptr, const sharding::setup* sharded = nullptr)
+         const typed_parts::typed_interface* typed = nullptr, const sharding::setup* sharded = nullptr) try
       : system{given ? *given : own.emplace().system}, has_agenda{machine && machine->effects_and_timers() != nullptr},
         observer{config.http ? config.http(config) : nullptr}, running{system, *files, options_of(config, machine.get(), sharded), machine,
                 end_handler_of(config)},
         peer{running.peer()}, whole{running.whole()},
-        port{spawn_port(system, placement::io, peer, {config.gather}, describe_program(machine, {config.id, running.start_id()}, typed))},
+        port{spawn_port(system, placement::io, peer, {config.gather}, describe_program(machine, {config.id, running.start_id()}, typed), config.reads)},
         public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, shards{running.shards()},
         shard_count{shards_in_name(config.cluster)}, started_with{config} {
     caf::anon_send(peer, keep_operations{.for_first_leader = true, .for_later_leaders = typed != nullptr});
-    if (has_agenda)
+    if (has_agenda) {
       courier = spawn_courier(system, peer, config.options.client_deadline);
+      relay = spawn_effect_relay(system, peer, config.options.effect_bytes);
+    }
     if (observer)
       observer->attach(system, running);
+  } catch (...) {
+    rethrow_renamed();
   }
 
   ~inside() { stop(); }
@@ -257,7 +285,7 @@ struct node::inside {
         observer->stop();
       // The port hears of the peer's end, and answers what still waits.
       caf::scoped_actor self{system};
-      for (const auto& each : {caf::actor_cast<caf::actor>(port), courier})
+      for (const auto& each : {caf::actor_cast<caf::actor>(port), courier, relay})
         if (each) {
           self->monitor(each);
           self->receive([](const caf::down_msg&) {});
@@ -289,6 +317,19 @@ struct node::inside {
     caf::anon_send(port, call{what, std::move(content), std::make_shared<awaited_outcome>(std::move(then))});
   }
 
+  void require_effects_for(const caf::actor& to, typed_parts::effect_format format, const std::string& call) const {
+    if (!has_agenda)
+      throw std::invalid_argument{call + ": the state machine has no agenda; override effects_and_timers"};
+    if (to && to.node() != system.node() && format.is_local_only)
+      throw std::invalid_argument{call + ": a remote actor would receive effects without their fields. Pass a local "
+                                         "actor, or emit types without CAF_ALLOW_UNSAFE_MESSAGE_TYPE"};
+  }
+
+  void require_unsharded() const {
+    if (shards)
+      throw std::runtime_error{"a sharded_node has no snapshot on demand and no backup; export each shard with reads"};
+  }
+
   void require_shard(shard_id shard) const {
     if (shard >= shard_count)
       throw std::out_of_range{"there is no shard " + std::to_string(shard)};
@@ -305,6 +346,7 @@ struct node::inside {
     shard_result result{change_result::kind::unknown, "the node has stopped"};
     self->request(shards, caf::infinite, request)
         .receive([&](shard_result& answer) { result = std::move(answer); }, [](const caf::error&) {});
+    result.why = with_library_names(std::move(result.why));
     return result;
   }
 };
@@ -362,6 +404,7 @@ peer_state node::state() const {
   self->request(inside_->peer, caf::infinite, ask_state{})
       .receive([&](peer_state& state) { answer = std::move(state); },
                [&](const caf::error&) { answer.role = "stopped"; });
+  answer.waits_for = with_library_names(std::move(answer.waits_for));
   return answer;
 }
 
@@ -380,7 +423,7 @@ change_result node::transfer(peer_id to) {
   self->request(inside_->peer, caf::infinite, hand_over{to})
       .receive([&](std::string& words) { why_not = std::move(words); }, [](const caf::error&) {});
   if (!why_not.empty())
-    return {change_result::kind::not_done, why_not};
+    return {change_result::kind::not_done, with_library_names(why_not)};
   const auto next = inside_->await_leader(config.id, config.options.client_deadline);
   if (next == nobody)
     return {change_result::kind::unknown, "no other node has taken over in time"};
@@ -393,13 +436,29 @@ change_result node::change_members(const member_change& change) {
   const auto& config = inside_->started_with;
   const auto prepared = prepare(change, config.insecure || config.tls == tls_mode::require);
   if (!prepared.wrong.empty())
-    return {change_result::kind::not_done, prepared.wrong};
+    return {change_result::kind::not_done, with_library_names(prepared.wrong)};
   caf::scoped_actor self{inside_->system};
   change_result result{change_result::kind::unknown, "the node has stopped"};
   self->request(inside_->whole, caf::infinite, prepared.request)
       .receive([&](const change_outcome& outcome) { result = prepared.result_of(outcome, config.cluster); },
                [](const caf::error&) {});
+  result.why = with_library_names(std::move(result.why));
   return result;
+}
+
+log_index node::snapshot() {
+  inside_->require_unsharded();
+  return snapshot_now(inside_->peer);
+}
+
+log_index node::backup(const std::string& path) {
+  inside_->require_unsharded();
+  return back_up_now(inside_->peer, *inside_->files, path);
+}
+
+log_index node::restore(const std::string& path, const std::map<peer_id, std::string>& directories,
+                        const std::string& cluster, const state_machine* program) {
+  return restore_node_backup(*real_file_system(), path, directories, cluster, program);
 }
 
 std::string node::listening_at() const {
@@ -464,13 +523,23 @@ void watch_leadership(const node& node, leadership_actor listener) {
 }
 
 void deliver_effects(const node& node, const effect_actor& receiver) {
-  typed_parts::deliver_effects(node, caf::actor_cast<caf::actor>(receiver), effect_receiver{}.translate);
+  typed_parts::deliver_effects(node, caf::actor_cast<caf::actor>(receiver), {effect_receiver{}.translate});
 }
 
-void typed_parts::deliver_effects(const node& node, caf::actor receiver, caf::message (*translate)(const effect&)) {
-  if (!node.internals().courier)
-    throw std::invalid_argument{"deliver_effects: the state machine has no agenda; override effects_and_timers"};
-  caf::anon_send(node.internals().courier, effect_receiver{std::move(receiver), translate});
+void typed_parts::deliver_effects(const node& node, caf::actor receiver, effect_format format) {
+  node.internals().require_effects_for(receiver, format, "deliver_effects");
+  caf::anon_send(node.internals().courier, effect_receiver{std::move(receiver), format.translate});
+}
+
+void watch_effects(const node& node, const effect_watcher& watcher) {
+  typed_parts::watch_effects(node, caf::actor_cast<caf::actor>(watcher), {effect_receiver{}.translate});
+}
+
+void typed_parts::watch_effects(const node& node, caf::actor watcher, effect_format format) {
+  if (!watcher)
+    throw std::invalid_argument{"watch_effects: there is no watcher"};
+  node.internals().require_effects_for(watcher, format, "watch_effects");
+  caf::anon_send(node.internals().relay, effect_receiver{std::move(watcher), format.translate});
 }
 
 } // namespace troupe

@@ -3,15 +3,24 @@
 #pragma once
 
 #include "actors/running_node.hpp"
+#include "messages/library_names.hpp"
 #include "troupe/node.hpp"
+
+#include <string>
 
 namespace troupe {
 
 /// Returns the options of a node without a state machine. Throws `std::invalid_argument` or `tls_error`.
 [[nodiscard]] node_options checked_options(const node_config& config);
 
-/// Returns `config.on_end`, or else a handler that ends the process.
-[[nodiscard]] node_end_handler end_handler_of(const node_config& config);
+/// One of the functions of library_names.hpp.
+using renamer = std::string (*)(std::string);
+
+/// Returns a handler that calls `config.on_end`, or else ends the process.
+[[nodiscard]] node_end_handler end_handler_of(const node_config& config, renamer rename = with_library_names);
+
+/// Throws the present exception again, with the library's names in its advice.
+[[noreturn]] void rethrow_renamed(renamer rename = with_library_names);
 
 /// Executes `node::reload_certificates`. `observer` may be null.
 void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer);

@@ -25,6 +25,17 @@ void check_first_start(file_system& files, const std::string& directory, const s
                           damage::none};
 }
 
+void check_no_leftover_state(file_system& files, const std::string& directory, state_machine& machine) {
+  if (!files.exists(restored_mark(directory)))
+    return;
+  if (const auto stored = machine.stored_checkpoint(); stored && stored->index != log_index{})
+    throw storage_error{directory,
+                        "was restored from a backup, but the state machine still has a state on disk, at entry "
+                            + std::to_string(stored->index.value())
+                            + ". Move the state machine's files away, and start again",
+                        damage::none};
+}
+
 bool take_restored_mark(file_system& files, const data_directory& directory) {
   const auto mark = restored_mark(directory.path());
   if (!files.exists(mark))

@@ -99,6 +99,8 @@ troupe_tests(links CAF LINK troupe_actors)
 troupe_tests(peer LINK troupe_cores)
 troupe_tests(embedding CAF LINK troupe_app_reporting troupe_app_cli CAF::io) # The program's parts make certificates.
 troupe_tests(library CAF LINK troupe_stage troupe_app_reporting troupe_client CAF::io)
+set_source_files_properties(library/advice_test.cpp PROPERTIES COMPILE_DEFINITIONS TROUPE_SOURCES="${PROJECT_SOURCE_DIR}")
+set_source_files_properties(library/backup_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_sources(library_tests PRIVATE embedding/world.cpp support/seeds.cpp)
 add_test(NAME "Misuse of a replicated actor fails to compile, with a message that names the mistake"
          COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/library/misuse/check.sh ${CMAKE_CXX_COMPILER}
@@ -143,6 +145,7 @@ if(TARGET troupe_stage)
 endif()
 if(TARGET troupe)
   troupe_tests(labs CAF LINK troupe_story_support troupe_app)
+  troupe_tests(distance CAF LINK troupe_story_support troupe_app)
   # These start the program itself.
   foreach(name process clients programs hosts sim security health native_client lua sharded)
     troupe_tests(${name} LINK troupe_app_cli nlohmann_json::nlohmann_json)

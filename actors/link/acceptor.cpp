@@ -540,7 +540,7 @@ private:
     if (notice && is_about_identity(notice->reason))
       if (const auto times = told_.times(std::to_string(link.peer.value()) + notice->words, clock().now()); times > 0) {
         logs().warn("event=link_refused peer={} reason={} times={} words={}", link.peer.value(),
-                    static_cast<unsigned>(notice->reason), times, in_log_quotes(notice->words));
+                    static_cast<unsigned>(notice->reason), times, in_log_quotes(for_log(notice->words)));
         send(listener_, link_refused{link.peer, notice->reason, notice->words});
       }
     drop(link);
@@ -606,7 +606,7 @@ private:
     const auto times = said_.times(who + link.address + notice.words, clock().now());
     if (times > 0)
       logs().log(level_of(link, notice), "event=inward_dismissed peer={} addr={} reason={} times={} words={}", who,
-                 link.address, static_cast<unsigned>(notice.reason), times, in_log_quotes(notice.words));
+                 link.address, static_cast<unsigned>(notice.reason), times, in_log_quotes(for_log(notice.words)));
   }
 
   static spdlog::level::level_enum level_of(const inward& link, const refusal_notice& notice) {

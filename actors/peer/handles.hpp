@@ -4,6 +4,7 @@
 
 #include "actors/members/messages.hpp"
 #include "actors/peer/raft_events.hpp"
+#include "actors/peer/snapshot_orders.hpp"
 #include "messages/protocol.hpp"
 #include "messages/sighting.hpp"
 
@@ -42,7 +43,9 @@ struct set_courier {
 using governed_peer =
     caf::typed_actor<caf::replies_to<hand_over>::with<std::string>, caf::reacts_to<keep_operations>,
                      caf::reacts_to<set_courier>, caf::reacts_to<effect_done>,
-                     caf::reacts_to<raft_event::commit_whole_log>, caf::reacts_to<raft_event::time_out>>;
+                     caf::replies_to<ask_effects>::with<effect_news>, caf::reacts_to<raft_event::commit_whole_log>,
+                     caf::reacts_to<raft_event::time_out>, caf::reacts_to<ask_read_index>,
+                     caf::reacts_to<order_snapshot>, caf::reacts_to<view_returned>>;
 
 /// What a peer receives from its own actors, and from itself.
 using peer_internals =
@@ -60,6 +63,10 @@ using peer_actor = peer_handle::extend_with<node_requests, link_observer, govern
 
 TROUPE_LOCAL_MESSAGE(link_sighting)
 TROUPE_LOCAL_MESSAGE(hand_over)
+TROUPE_LOCAL_MESSAGE(ask_read_index)
+TROUPE_LOCAL_MESSAGE(order_snapshot)
+TROUPE_LOCAL_MESSAGE(order_ended)
+TROUPE_LOCAL_MESSAGE(view_returned)
 TROUPE_LOCAL_MESSAGE(raft_event::commit_whole_log)
 TROUPE_LOCAL_MESSAGE(raft_event::time_out)
 TROUPE_LOCAL_MESSAGE(kill_evaluation)

@@ -46,6 +46,7 @@ public:
             frequent([this](evaluation_labelled& m) { core_->note_label(std::move(m)); }),
             frequent(on<entries_evaluated>()),
             on<effect_done>(),
+            [this](ask_effects m) { return delegate(parts_.applier, m); },
             on<request_vote>(),
             on<vote_reply>(),
             on<install_snapshot>(),
@@ -56,6 +57,9 @@ public:
             on<log_read>(),
             on<disk_room>(),
             on<take_snapshot>(),
+            on<ask_read_index>(),
+            on<order_snapshot>(),
+            on<view_returned>(),
             on<state_view_taken>(),
             on<snapshot_written>(),
             on<snapshot_checked>(),
@@ -196,6 +200,10 @@ private:
   void carry_out(const change_ended& end) { askers_.extract(end.asker).mapped().deliver(end.outcome); }
   void carry_out(make_promise m) { send(parts_.promises, store_promise{m.level, level_actor{this}}); }
   void carry_out(const level_reply& reply) { level_askers_.extract(reply.asker).mapped().deliver(reply.outcome); }
+  void carry_out(order_ended& m) {
+    const auto to = std::exchange(m.to, {});
+    caf::anon_send(to->handle, std::move(m));
+  }
   void carry_out(effects_due& m) { send(courier_, std::move(m)); }
   void carry_out(const fact& line) {
 log_fact(parts_.self, parts_.group, line);

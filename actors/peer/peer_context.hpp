@@ -5,6 +5,7 @@
 #include "actors/members/pending_changes.hpp"
 #include "actors/peer/level_agreement.hpp"
 #include "actors/peer/raft.hpp"
+#include "actors/peer/snapshot_orders.hpp"
 #include "messages/application.hpp"
 #include "messages/timer_slack.hpp"
 
@@ -45,9 +46,10 @@ struct fatal_error {
 };
 
 /// A `membership` reports a committed configuration. The actor sends a `flush` to the end of its own mailbox.
-using peer_action = std::variant<peer_message, persist, read_log, snapshot_request, applier_request, client_reply,
-                                 start_replicator, stop_replicator, to_replicator, set_timer, raft_event::flush,
-                                 membership, change_ended, make_promise, level_reply, effects_due, fact, fatal_error>;
+using peer_action =
+    std::variant<peer_message, persist, read_log, snapshot_request, applier_request, client_reply, start_replicator,
+                 stop_replicator, to_replicator, set_timer, raft_event::flush, membership, change_ended, make_promise,
+                 level_reply, effects_due, fact, fatal_error, order_ended>;
 
 struct peer_output {
   std::vector<peer_action> actions; ///< The actor executes them in this order.

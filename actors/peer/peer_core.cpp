@@ -159,6 +159,14 @@ void peer_core::handle(client_batch&& batch) {
     requests_.handle(std::move(batch));
 }
 
+// A follower forwards this block as it is, and the leader takes it for a `forwarded::index_request`.
+void peer_core::handle(const ask_read_index& request) {
+  const awaiting who{request.from, 1};
+  client_batch batch{who, operation::query, single_entry(entry_kind::no_op)};
+  batch.asks_for_index = true;
+  handle(std::move(batch));
+}
+
 // -- links and replicators -------------------------------------------------------------------------------------------
 
 void peer_core::handle(const member_introduced& member) {
@@ -227,8 +235,9 @@ void peer_core::handle(const forward& request) {
       batch != nullptr && batch->is_numbered && !has_feature(levels().own.promised, feature::node_sessions))
     return; // Level 2 cannot be in force, so the entry would stop every applier.
   // A bare peer may have any group id. To it, a `shard_status` is a batch of one command.
+  const auto* index = std::get_if<forwarded::index_request>(&meaning);
   requests_.handle_forwarded(
-      {who, request.what, request.block, {}, std::holds_alternative<forwarded::index_request>(meaning)});
+      {who, request.what, request.block, {}, index != nullptr, index != nullptr ? index->term : term_number{}});
 }
 
 void peer_core::answer_change(const awaiting& who, std::string_view request) {

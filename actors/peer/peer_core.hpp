@@ -133,7 +133,10 @@ private:
   void handle(effect_done done) { agenda_.handle(done); }
 
   void handle(const take_snapshot& offer);
-  void handle(const state_view_taken& taken) { snapshots_.handle(taken); }
+  void handle(const ask_read_index& request);
+  void handle(const order_snapshot& order) { snapshots_.handle(order); }
+  void handle(view_returned event) { snapshots_.handle(event); }
+  void handle(state_view_taken&& taken) { snapshots_.handle(std::move(taken)); }
   void handle(const snapshot_written& report);
   void handle(const snapshot_checked& report) { compact(snapshots_.handle(report)); }
   void handle(const fetch_piece& request) { snapshots_.handle(request); }

@@ -5,6 +5,8 @@
 #include "actors/peer/peer_context.hpp"
 #include "actors/peer/snapshot_policy.hpp"
 
+#include <deque>
+
 namespace troupe {
 
 /// One snapshot is under way at a time. Where an older one is kept, that one is read back before the log goes.
@@ -20,13 +22,16 @@ public:
       : peer_{peer}, has_state_views_{has_state_views}, counts_time_{counts_time}, known_{recovered.snapshots},
         oldest_needed_{recovered.start.oldest_snapshot} {}
 
-  /// Begins a snapshot, if one is due or offered.
+  /// Begins a snapshot, if one is ordered, due or offered.
   void look();
   void handle(const applied& report);
   void handle(const persisted& report) { has_ample_space_ = report.has_ample_space; }
   /// While another snapshot is under way, the newest offer waits.
   void handle(const take_snapshot& offer);
-  void handle(const state_view_taken& taken);
+  /// An order fails if the applier makes no progress towards its index for `peer_options::client_deadline`.
+  void handle(order_snapshot order);
+  void handle(view_returned);
+  void handle(state_view_taken taken);
   [[nodiscard]] compaction handle(const snapshot_written& report);
   [[nodiscard]] compaction handle(const snapshot_checked& report);
   /// A leader's snapshot replaces all older ones.
@@ -37,8 +42,8 @@ public:
   /// Returns whether such a snapshot was abandoned for lack of memory.
   [[nodiscard]] bool lacks_memory() const { return failure_.lacks_memory; }
 
-  /// Returns when the next no-op is due; `instant::max()` if none is.
-  [[nodiscard]] instant deadline() const { return no_op_due_; }
+  /// Returns when the next no-op is due, or an order fails; `instant::max()` if never.
+  [[nodiscard]] instant deadline() const;
   /// Returns whether a no-op is due now, and plans the next.
   [[nodiscard]] bool take_due_no_op();
 
@@ -62,6 +67,10 @@ private:
   };
 
   [[nodiscard]] snapshot_mark newest() const { return peer_.state.snapshot.value_or(snapshot_mark{}); }
+  void begin_due();
+  void serve_orders();
+  void end_order(std::string trouble, write_snapshot content = {});
+  void extend_orders() { orders_fail_at_ = peer_.now + peer_.state.options.client_deadline; }
   bool ask_for_view(bool omits_state, bool is_urgent = false);
   [[nodiscard]] bool is_log_long() const;
   [[nodiscard]] bool is_copy_needed() const;
@@ -88,6 +97,9 @@ private:
   duration no_op_pause_{}; ///< The pause after the no-op that is due.
   forgetting planned_;
   std::optional<take_snapshot> offered_;
+  std::deque<order_snapshot> orders_; ///< They are served one at a time.
+  bool is_for_order_ = false;         ///< The view or snapshot under way is for the first order.
+  instant orders_fail_at_{};
   bool has_ample_space_ = false;
   instant is_recent_until_ = instant::min(); ///< Of the last snapshot that this peer wrote.
   instant retries_at_{};

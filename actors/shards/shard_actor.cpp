@@ -7,6 +7,7 @@
 #include "actors/shards/group/root_machine.hpp"
 #include "actors/shards/group/shared_disk.hpp"
 #include "actors/shards/replica_keeper.hpp"
+#include "actors/shards/routing/late_queries.hpp"
 #include "actors/shards/routing/relay_table.hpp"
 #include "messages/forwards.hpp"
 #include "messages/mutant_names.hpp"
@@ -180,6 +181,10 @@ private:
       step(event::frame_received{about.from, status->frame});
     } else if (about.group == no_group) {
       send(root_, std::move(request));
+    } else if (request.what == operation::query && std::holds_alternative<forwarded::batch>(meaning)
+               && !late_.admit(about, request.number)) {
+      const envelope back{about.group, self_, about.from, {}};
+      send_to_link(forward_reply{back, request.number, 0, static_cast<std::uint8_t>(refusal::no_leader), 0, {}, {}});
     } else if (const auto leader = relay_target(request); leader != nobody) {
       send_to_link(relayed_.pass_on(std::move(request), leader));
     } else if (const auto report = report_in(about, meaning)) {
@@ -226,6 +231,8 @@ private:
   void receive(const submission_answered& m) { step(event::batch_answered{m.number, m.offset, *m.answers}); }
 
   void note_sighting(const link_sighting& seen) {
+    if (seen.what == link_sight::inward_closed)
+      late_.forget(seen.peer);
     send(root_, seen);
     for (const auto& [group, replica] : replicas_)
       if (is_member(replica, seen.peer))
@@ -404,6 +411,10 @@ private:
   }
 
   void submit_call(shard_call one, operation_kind kind) {
+    if (one.what == operation::query)
+      one.then = std::make_shared<awaited_outcome>([then = one.then](outcome how) {
+        then->tell(how.refused == refusal::uncertain ? query_has_thrown() : std::move(how));
+      });
     calls_[++last_asker_] = std::move(one.then);
     step(event::called{{0, last_asker_}, one.shard, one.what, std::move(one.content), kind});
   }
@@ -434,7 +445,7 @@ private:
     for (auto& [asker, result] : out.results)
       askers_.extract(asker).mapped()(std::move(result));
     for (const auto& line : out.log) {
-      logs().info("{}", line);
+      logs().info("{}", for_log(line));
       events_.note(line, now);
     }
     for (const auto& [group, to] : out.hand_overs)
@@ -554,6 +565,7 @@ private:
   peer_id self_;
   coordinator core_;
   relay_table relayed_;
+  late_queries late_;
   std::shared_ptr<const shard_factory> factory_;
   version_gate gate_;
   std::map<shard_id, program_version> switched_; ///< As far as receipts have shown.

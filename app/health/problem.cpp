@@ -1,5 +1,9 @@
 #include "app/health/problem.hpp"
 
+#include "messages/library_names.hpp"
+
+#include <utility>
+
 namespace troupe::resp {
 
 namespace {
@@ -21,13 +25,13 @@ action_words words_of(remedy action) {
   case remedy::reload_certificates: return {"send that node SIGHUP", "call reload_certificates there"};
   case remedy::remove_member: return {"run troupe member remove", "call change_members to remove node"};
   case remedy::replace_member: return {"see troupe member --help", "call change_members to replace it"};
-  case remedy::recover: return {"see troupe recover --help", "see docs/operate/disaster.md"};
+  case remedy::recover: return {"see troupe recover --help", "see docs/develop/operate.md"};
   case remedy::back_up_and_replace:
     return {"back up now with troupe backup, and do not restart that node; then run troupe member replace",
-            "back up now through your program, and do not restart that node; then call change_members to replace node"};
+            "back up now with node::backup, and do not restart that node; then call change_members to replace node"};
   case remedy::back_up_and_restore:
     return {"back up now with troupe backup, and do not restart any node; then fill a new cluster with troupe restore",
-            "back up now through your program, and do not restart any node; then restore that into a new cluster"};
+            "back up now with node::backup, and do not restart any node; then make a new cluster with node::restore"};
   case remedy::finish_upgrade:
     return {"see troupe upgrade finish --help", "raise config.max_feature_level on all hosts"};
   case remedy::upgrade_and_rebalance:
@@ -44,19 +48,6 @@ action_words words_of(remedy action) {
   return {};
 }
 
-/// They are replaced in this order.
-constexpr action_words library_names[] = {
-    {"give --sharded to all nodes or to none", "give all nodes the same number of shards"},
-    {"--tls-ca", "config.certificates.ca"},
-    {"--tls-cert and --tls-key", "config.certificates"},
-    {"--tls", "config.tls"},
-    {" --at CLIENT-ADDRESS-OF-A-MEMBER --ticket FILE", ""},
-    {"run troupe member add", "call change_members at a member to add node"},
-    {"run troupe member remove for each", "call change_members to remove each"},
-    {"run troupe member replace", "call change_members to replace node"},
-    {"run troupe upgrade finish", "raise config.max_feature_level on all hosts"},
-};
-
 } // namespace
 
 std::string remedy_text(const cluster_problem& problem, audience reader) {
@@ -68,11 +59,7 @@ std::string remedy_text(const cluster_problem& problem, audience reader) {
 }
 
 std::string with_names_for(audience reader, std::string text) {
-  if (reader == audience::embedder)
-    for (const auto& [from, to] : library_names)
-      for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size()))
-        text.replace(at, from.size(), to);
-  return text;
+  return reader == audience::embedder ? with_library_names(std::move(text)) : std::move(text);
 }
 
 } // namespace troupe::resp

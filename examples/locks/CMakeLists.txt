@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 project(locks LANGUAGES CXX)
-find_package(troupe 0.4 REQUIRED)
+find_package(troupe 0.6 REQUIRED)
 add_executable(lock_server lock_server.cpp)
 target_link_libraries(lock_server PRIVATE troupe::http)
 # The program as it was before version 2.

@@ -2,6 +2,7 @@
 #include "protocol.hpp"
 
 #include <iostream>
+#include <set>
 #include <sstream>
 #include <thread>
 #include <vector>
@@ -36,14 +37,19 @@ public:
   }
 
 private:
+  // `remote_actor` has no timeout, so it would wait for ever for a frozen server.
   caf::error connect() {
-    if (server_)
-      return {};
-    const auto found = system_.middleman().remote_actor<lock_actor>(servers_[next_].first, servers_[next_].second);
-    if (!found)
-      return found.error();
-    server_ = *found;
-    return {};
+    caf::error failure;
+    const auto take = [&](const caf::node_id&, const caf::strong_actor_ptr& found, const std::set<std::string>& types) {
+      if (found && system_.assignable<lock_actor>(types))
+        server_ = caf::actor_cast<lock_actor>(found);
+      else
+        failure = caf::sec::unexpected_actor_messaging_interface;
+    };
+    if (const auto& [host, port] = servers_[next_]; !server_)
+      self_->request(system_.middleman().actor_handle(), 2s, caf::connect_atom_v, host, port)
+          .receive(take, [&](const caf::error& error) { failure = error; });
+    return failure;
   }
 
   caf::actor_system& system_;

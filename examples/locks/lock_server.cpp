@@ -1,4 +1,5 @@
 // One of the processes that run the lock service. See README.md.
+#include "admin.hpp"
 #include "locks_2.hpp"
 
 #include <troupe/http.hpp>
@@ -7,6 +8,7 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <vector>
 
 constexpr auto print_ended_lease = [](std::uint64_t id, const lease_ended& m) {
   std::printf("effect %s: the lease of %s on %s has ended\n", std::to_string(id).c_str(), m.owner.c_str(),
@@ -32,14 +34,59 @@ troupe::effect_receiver_of<locks>::behavior_type print_effects() {
 }
 #endif
 
+using words = std::vector<std::string>;
+
+std::uint16_t parse_port(const char* word) {
+  return static_cast<std::uint16_t>(std::stoul(word));
+}
+
+void publish(const auto& actor, const char* host, const char* port) {
+  auto& system = actor.home_system();
+  if (const auto bound = system.middleman().publish(actor, parse_port(port), host, true); !bound)
+    throw std::runtime_error{system.render(bound.error())};
+}
+
+/// Sends an operator's command to the server on this machine.
+int ask(const char* port, words command) {
+  command.resize(3);
+  lock_settings settings;
+  caf::actor_system system{settings};
+  const auto admin = system.middleman().remote_actor<admin_actor>("127.0.0.1", parse_port(port));
+  if (!admin)
+    throw std::runtime_error{system.render(admin.error())};
+  std::pair<bool, std::string> reply;
+  const caf::scoped_actor self{system};
+  self->request(*admin, std::chrono::minutes{1}, command[0], command[1], command[2])
+      .receive([&](bool is_done, const std::string& text) { reply = std::pair(is_done, text); },
+               [&](const caf::error& error) { reply.second = "outcome unknown: " + system.render(error); });
+  std::fprintf(reply.first ? stdout : stderr, "%s\n", reply.second.c_str());
+  return reply.first ? 0 : 1;
+}
+
+int restore(const std::string& file, const words& directories) {
+  std::map<troupe::peer_id, std::string> members;
+  for (const auto& each : directories)
+    members.emplace(troupe::peer_id{members.size() + 1}, each);
+  const auto index = troupe::replicated<locks>::restore(file, members, "locks");
+  std::printf("restored up to entry %s\n", std::to_string(index.value()).c_str());
+  return 0;
+}
+
 int main(int argc, char** argv) try {
+  if (const std::string verb = argc > 3 ? argv[1] : ""; verb == "ask" || verb == "restore") {
+    const words rest(argv + 3, argv + argc);
+    return verb == "ask" ? ask(argv[2], rest) : restore(argv[2], rest);
+  }
   if (argc < 6) {
-    std::fputs("usage: lock_server ID DIR CLIENT-HOST CLIENT-PORT ADDRESS-OF-1 [ADDRESS-OF-2 ...]\n", stderr);
+    std::fputs("usage: lock_server ID DIR CLIENT-HOST CLIENT-PORT ADDRESS-OF-1 [ADDRESS-OF-2 ...]\n"
+               "       lock_server ask ADMIN-PORT COMMAND [ARGUMENT ...]\n"
+               "       lock_server restore FILE DIR-OF-1 [DIR-OF-2 ...]\n",
+               stderr);
     return 2;
   }
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
   troupe::node_config config;
-  config.id = troupe::peer_id{std::stoul(argv[1])};
+  config.id = parse_id(argv[1]);
   config.data_directory = argv[2];
   for (int i = 5; i < argc; ++i)
     config.peers[troupe::peer_id(i - 4)] = argv[i];
@@ -48,6 +95,9 @@ int main(int argc, char** argv) try {
   config.options.snapshots.log_entries = 500; // The state is small, so snapshots and hashes are cheap.
   config.options.state_hash_entries = 100;
   config.max_feature_level = feature_level;
+  config.reads = {troupe::read_policy::kind::local};
+  if (const auto* ticket = std::getenv("LOCKS_TICKET"))
+    config.ticket = ticket;
   if (std::getenv("LOCKS_HOLD_BACK") != nullptr)
     config.max_program_version = 1;
   if (const auto* address = std::getenv("LOCKS_HTTP"))
@@ -57,9 +107,9 @@ int main(int argc, char** argv) try {
   caf::actor_system system{settings};
   troupe::replicated<locks> replica{system, config};
   const lock_actor service = replica.actor();
-  const auto port = static_cast<std::uint16_t>(std::stoul(argv[4]));
-  if (const auto bound = system.middleman().publish(service, port, argv[3], true); !bound)
-    throw std::runtime_error{system.render(bound.error())};
+  publish(service, argv[3], argv[4]);
+  if (const auto* port = std::getenv("LOCKS_ADMIN"))
+    publish(spawn_admin(system, replica), "127.0.0.1", port);
   replica.deliver_effects(system.spawn(print_effects));
   replica.watch_leadership([](const troupe::leadership_change& now) {
     if (now.leader != troupe::nobody)

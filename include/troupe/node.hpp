@@ -114,6 +114,8 @@ struct node_config {
   program_version max_program_version = 65'535;
   /// Serves metrics, probes, the status and the live view. Set it to `serve_http(...)` of http.hpp.
   observer_maker http = {};
+  /// Which replica answers this node's reads. By default the leader's. A `sharded_node` takes only the default.
+  read_policy reads = {};
 
   TROUPE_RELEASED_FIELDS(id, peers, data_directory, cluster, listen, insecure, segment_bytes, options, keep_seed,
                          gather, on_end)
@@ -160,7 +162,8 @@ public:
   void submit_all(std::vector<std::string> commands, std::function<void(std::vector<outcome>)> then);
 
   /// Asks the state machine one query, linearizably: the answer reflects every command whose outcome was known before
-  /// this was called, whichever node it went through.
+  /// this was called, whichever node it went through. Only a stale `node_config::reads` weakens that.
+  /// A query that throws is refused as `not_ready`.
   [[nodiscard]] std::future<outcome> read(std::string query);
   void read(std::string query, std::function<void(outcome)> then);
 
@@ -183,6 +186,23 @@ public:
   /// Changes the members, from any node, while the cluster serves. The result is there within `options.client_deadline`
   /// or so. `state().members` lists them.
   [[nodiscard]] change_result change_members(const member_change& change);
+
+  /// Takes a snapshot of all that this node knows to be committed, and returns its index once it is durable.
+  /// It needs no majority. The log is then compacted as far as `options.snapshots` allows.
+  /// Throws `std::runtime_error` if the disk is full, or if the node lags, stops or is sharded.
+  log_index snapshot();
+
+  /// Writes all that any node has acknowledged before this call to the new file `path`. Returns its last entry's index
+  /// once the file is durable. The calling thread reads the view of `state_machine::save`, while the node serves on.
+  /// Throws `std::runtime_error` as `snapshot` does, without a majority, or if `path` exists or cannot be written.
+  log_index backup(const std::string& path);
+
+  /// Writes the data directories of a new cluster from the backup at `path`, and returns the backup's index.
+  /// Call it once for all members. Each directory must be empty or missing. See docs/develop/operate.md.
+  /// If `program` is given, the backup must fit its versions and layout.
+  /// Throws `std::invalid_argument` for bad members, and `std::runtime_error` for an unusable file or directory.
+  static log_index restore(const std::string& path, const std::map<peer_id, std::string>& directories,
+                           const std::string& cluster = "troupe", const state_machine* program = nullptr);
 
   /// Where peers are accepted, with the port that was bound.
   [[nodiscard]] std::string listening_at() const;

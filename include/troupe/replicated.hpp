@@ -12,21 +12,24 @@
 ///     troupe::replicated<counter> replica{system, config};
 ///     self->request(replica.actor(), caf::infinite, add{5}).then([](std::int64_t sum) {});
 ///
-/// A handler returns its reply, nothing, or a `caf::expected` of either. It must be deterministic, and must not throw.
-/// With a `handler_context` as its second parameter it has the time, effects, timers and monitors.
+/// A handler returns its reply, nothing, or a `caf::expected` of either. It must be deterministic. Only a read may
+/// throw. With a `handler_context` as its second parameter it has the time, effects, timers and monitors.
 /// docs/develop/replicated-actors.md has more.
 #pragma once
 
 #include "troupe/node_port.hpp"
+#include "troupe/remote_fields.hpp"
 #include "troupe/replicated_machine.hpp"
 
 #include <caf/all.hpp>
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #ifdef CAF_ENABLE_TYPE_ID_CHECKS
 /// Replaces CAF's errors about a missing type id by one for each type.
@@ -34,8 +37,8 @@ template <class Message>
 requires(!caf::detail::is_complete<caf::type_id<Message>>::value && !caf::is_atom_constant<Message>::value
          && !caf::allowed_unsafe_message_type<Message>::value) struct caf::has_type_id<Message> : std::true_type {
   static_assert(!sizeof(Message*),
-                "troupe: the type T of has_type_id<T> above has no CAF type id. Add this line behind T, outside any "
-                "namespace: CAF_ALLOW_UNSAFE_MESSAGE_TYPE(T). For remote clients, use CAF_ADD_TYPE_ID instead");
+                "troupe: the type T of has_type_id<T> above has no CAF type id. Add CAF_ADD_TYPE_ID(my_types, (T)) "
+                "between CAF_BEGIN_TYPE_ID_BLOCK(my_types, first_custom_type_id) and CAF_END_TYPE_ID_BLOCK(my_types)");
 };
 #endif
 
@@ -62,7 +65,32 @@ namespace typed_parts {
 struct encoded_request {
   operation what = operation::command;
   std::string content;
-  caf::message (*decode_reply)(std::string_view answer) = nullptr;
+  caf::message (*decode_reply)(std::string_view answer, bool is_remote) = nullptr;
+};
+
+/// How a type fares on CAF's connections.
+struct remote_type {
+  const std::type_info* type = &typeid(void);
+  bool has_id = false;
+  bool loses_fields = false;
+
+  template <class T>
+  [[nodiscard]] static remote_type of() {
+    if constexpr (std::is_void_v<T>) {
+      return {};
+    } else {
+      constexpr bool is_numbered = requires {
+        caf::type_id<T>::value;
+      };
+      return {&typeid(T), is_numbered, layout_inspector::has_unsafe_part<T>()};
+    }
+  }
+};
+
+struct remote_signature {
+  std::string_view tag;
+  remote_type message;
+  remote_type reply;
 };
 
 /// What a node's port needs to act as a typed actor.
@@ -70,6 +98,7 @@ struct typed_interface {
   /// Returns nothing for a message outside the interface.
   std::optional<encoded_request> (*encode)(const caf::type_erased_tuple& message);
   std::set<std::string> (*message_types)(const caf::actor_system& system);
+  std::vector<remote_signature> (*remote_signatures)();
 };
 
 /// Returns an error of `refusal_category`, with `cause` or else `in_words` as its context.
@@ -88,14 +117,17 @@ struct interface_of<State, tags<Tags...>> {
       typename machine::template reply_to<typename Tags::type>>...>;
 
   template <class Message>
-  static caf::message decode_reply(std::string_view answer) {
+  static caf::message decode_reply(std::string_view answer, [[maybe_unused]] bool is_remote) {
     auto reply = machine::template decode_reply<Message>(answer);
     if (!reply)
       return caf::make_message(std::move(reply.error()));
-    if constexpr (std::is_void_v<typename machine::template reply_to<Message>>)
+    if constexpr (std::is_void_v<typename machine::template reply_to<Message>>) {
       return {};
-    else
+    } else {
+      if (is_remote)
+        require_sendable<typename machine::template reply_to<Message>>(answer.substr(1));
       return caf::make_message(std::move(*reply));
+    }
   }
 
   template <class Message>
@@ -120,7 +152,12 @@ struct interface_of<State, tags<Tags...>> {
     return system.message_types<actor_type>();
   }
 
-  static constexpr typed_interface table{&encode, &message_types};
+  static std::vector<remote_signature> remote_signatures() {
+    return {remote_signature{Tags::name, remote_type::of<typename Tags::type>(),
+                             remote_type::of<typename machine::template reply_to<typename Tags::type>>()}...};
+  }
+
+  static constexpr typed_interface table{&encode, &message_types, &remote_signatures};
 };
 
 template <class List>
@@ -128,6 +165,22 @@ struct receiver_of;
 template <class... Tags>
 struct receiver_of<tags<Tags...>> {
   using type = caf::typed_actor<caf::reacts_to<std::uint64_t, typename Tags::type>...>;
+  using watcher = caf::typed_actor<caf::reacts_to<std::uint64_t, typename Tags::type>...,
+                                   caf::reacts_to<std::uint64_t, effects_missed>>;
+
+  template <class State>
+  static effect_format format() {
+    const auto translate = [](const effect& one, [[maybe_unused]] bool is_remote) {
+      caf::message request;
+      replicated_machine<State>::decode_effect(one, [&]<class Message>(Message message) {
+        if (is_remote)
+          require_sendable<Message>(split_tag(one.content.view()).fields);
+        request = caf::make_message(one.id, std::move(message));
+      });
+      return request;
+    };
+    return {translate, (layout_inspector::has_unsafe_part<typename Tags::type>() || ...)};
+  }
 };
 
 } // namespace typed_parts
@@ -135,6 +188,10 @@ struct receiver_of<tags<Tags...>> {
 /// Receives the effects of `State` as requests: an id, and a message of `State::effects`. Its reply acknowledges one.
 template <class State>
 using effect_receiver_of = typename typed_parts::receiver_of<typename typed_parts::effects_of<State>::type>::type;
+
+/// Receives what `replicated::watch_effects` sends: an id, and a message of `State::effects` or `effects_missed`.
+template <class State>
+using effect_watcher_of = typename typed_parts::receiver_of<typename typed_parts::effects_of<State>::type>::watcher;
 
 /// A node that replicates `State`, and serves it as a typed actor. Each host of the cluster makes one.
 template <class State>
@@ -149,25 +206,33 @@ public:
       : node{system, typed_parts::for_replicated_actor(std::move(config)),
              std::make_shared<replicated_machine<State>>(), typed_parts::interface_of<State>::table} {}
 
+  /// As `node::restore`. It refuses the backup of a state with other fields, or of a later program version.
+  static log_index restore(const std::string& path, const std::map<peer_id, std::string>& directories,
+                           const std::string& cluster = "troupe") {
+    return node::restore(path, directories, cluster, std::make_unique<replicated_machine<State>>().get());
+  }
+
   /// Returns this host's handle, which may be published. The actor ends when the node stops.
   /// Each request gets its reply or an error by about `options.client_deadline`; see `may_have_run`.
-  /// One sender's commands run in order unless one is refused, and its reads see them.
+  /// One sender's commands run in order unless one is refused, and its reads see them unless `config.reads` is stale.
   [[nodiscard]] actor_type actor() const { return caf::actor_cast<actor_type>(port_of(*this)); }
 
   /// Sends the effects to `receiver` while this host leads: at least once, in order, and one at a time.
   /// After an error, or `options.client_deadline` without a reply, the same effect comes again with the same id.
   /// Each host needs a receiver. A later call replaces it.
   void deliver_effects(const effect_receiver_of<State>& receiver) {
-    typed_parts::deliver_effects(*this, caf::actor_cast<caf::actor>(receiver), [](const effect& one) {
-      caf::message request;
-      replicated_machine<State>::decode_effect(
-          one, [&](auto message) { request = caf::make_message(one.id, std::move(message)); });
-      return request;
-    });
+    typed_parts::deliver_effects(*this, caf::actor_cast<caf::actor>(receiver), receivers::template format<State>());
+  }
+
+  /// Sends `watcher` each effect of this host's replica, leader or not. See `watch_effects` in node_port.hpp.
+  void watch_effects(const effect_watcher_of<State>& watcher) {
+    typed_parts::watch_effects(*this, caf::actor_cast<caf::actor>(watcher), receivers::template format<State>());
   }
 
 private:
-  // Bytes that are no message would stop every replica.
+  using receivers = typed_parts::receiver_of<typename typed_parts::effects_of<State>::type>;
+
+  // Requests go to `actor()`.
   using node::read;
   using node::submit;
 };

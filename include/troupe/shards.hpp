@@ -67,7 +67,7 @@ struct shard_options {
 };
 
 /// Every node is a member of group 0, which holds the shard map. All members of `node` concern that group.
-/// `change_members` refuses to remove a node that holds shards: drain it first.
+/// `change_members` refuses to remove a node that holds shards: drain it first. `snapshot` and `backup` throw.
 class sharded_node : public node {
 public:
   /// Starts a node as `node` does, with the system's wall clock and a `max_feature_level` of at least 2. Each replica

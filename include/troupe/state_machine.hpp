@@ -195,7 +195,7 @@ public:
   [[nodiscard]] virtual std::size_t apply(std::span<const command> commands, answer_list& answers) = 0;
 
   /// Answers one query from the state as it is, changing nothing: adds exactly one answer. Linearizable: the caller has
-  /// made sure that the state is fresh enough.
+  /// made sure that the state is fresh enough. If it throws, the query is refused, and the node logs the text.
   virtual void query(std::string_view content, answer_list& answers) = 0;
 
   /// Opens a view of the state for a snapshot. Must be quick, whatever the size of the state: commands wait. (A
@@ -251,7 +251,7 @@ public:
   [[nodiscard]] virtual agenda* effects_and_timers() { return nullptr; }
 
   /// A state machine that keeps its state on disk returns the checkpoint of that state, or an empty one if it is new.
-  /// The node asks once, at its start, and applies only later entries. It calls `save` only when a follower needs it.
+  /// The node asks only at its start, and applies only later entries. It calls `save` only for a follower or a backup.
   [[nodiscard]] virtual std::optional<state_checkpoint> stored_checkpoint() { return std::nullopt; }
 
   /// Ends a transaction of a state on disk. All changes since the last call must reach the disk together with

@@ -129,6 +129,11 @@ endfunction()
 troupe_pkg_config_builds(counter troupe counter.cpp)
 troupe_pkg_config_builds(bank troupe-stage bank.cpp bank_workload.cpp main.cpp)
 
+set(name "installed: a node runs in a shared object")
+add_test(NAME ${name} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/plugin.sh ${CMAKE_CXX_COMPILER} ${installed_prefix}
+                              ${CMAKE_CURRENT_BINARY_DIR}/plugin "${example_flags}")
+set_tests_properties(${name} PROPERTIES FIXTURES_REQUIRED installed_library TIMEOUT 600 LABELS installed)
+
 function(troupe_bank_test name)
   add_test(NAME "bank: ${name}" COMMAND ${ARGN})
   set_tests_properties("bank: ${name}" PROPERTIES FIXTURES_REQUIRED bank_program TIMEOUT 300 LABELS installed)

@@ -177,6 +177,27 @@ struct journal_nodes {
   std::string expected;
 };
 
+TEST_CASE("A backup holds a state on disk, and the first start after its restore refuses a leftover state") {
+  journal_nodes one{1};
+  one.write(0);
+  one.nodes[0].snapshot();
+  CHECK(one.disks[0].saves == 0);
+  const auto file = one.nodes.disk / "backup";
+  one.nodes[0].backup(file);
+  REQUIRE_FALSE(one.nodes[0].submit("later").get().refused);
+  one.stop_up_to_date(0, 0);
+  std::filesystem::remove_all(one.nodes.disk / "1");
+  node::restore(file, {{peer_id{1}, one.nodes.disk / "1"}});
+  for (int tries = 0; tries < 2; ++tries)
+    CHECK_THROWS_WITH(one.start(0), doctest::Contains("still has a state on disk"));
+  one.disks[0].written = {};
+  for (int starts = 0; starts < 2; ++starts) {
+    one.start(0);
+    one.write(0);
+    CHECK(one.nodes[0].read("").get().answer == one.expected);
+  }
+}
+
 TEST_CASE("A node with its state on disk compacts its log without copying that state, and survives power failures") {
   journal_nodes one{1};
   one.compact_behind(0, log_index{50});

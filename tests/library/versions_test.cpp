@@ -113,6 +113,23 @@ struct history_factory final : shard_factory {
 
 } // namespace
 
+TEST_CASE("A restore keeps the program version, ends old monitors, and refuses another program") {
+  job_nodes old{1};
+  old.start(0);
+  REQUIRE(eventually([&] { return bool{job_nodes::ask(old.test, old[0], take_job{"a", 3'600'000})}; }));
+  const auto file = old.disk / "backup";
+  old[0].backup(file);
+  job_nodes next{1};
+  const std::map<peer_id, std::string> members{{peer_id{1}, next.disk / "1"}};
+  CHECK_THROWS_WITH(replicated<jobs_1>::restore(file, members), Contains("needs program version 2"));
+  replicated<jobs_2>::restore(file, members);
+  next.most = 1;
+  CHECK_THROWS_WITH(next.start(0), Contains("needs program version 2"));
+  next.most = 2;
+  next.start(0);
+  CHECK(next.has_downs(0, "a restarted,"));
+}
+
 TEST_CASE("W1 a version waits for the last host, refuses its messages until then, and never goes back") {
   job_nodes all;
   all.start(0);

@@ -14,7 +14,7 @@ from pathlib import Path
 from servers import PATIENCE, PROGRAM, PROGRAMS, Case, clean_environment, free_port, wait_for
 
 TOP = Path(__file__).resolve().parents[2]
-PORT = re.compile(r"\b7[0-3]0\d\b")
+PORT = re.compile(r"\b7[0-35-7]0\d\b")
 
 
 def blocks(page: str, language: str) -> list[str]:
@@ -35,7 +35,7 @@ class Shell(contextlib.AbstractContextManager):
         self.run('redis-cli() { command redis-cli --no-raw "$@"; }')  # It prints as at a terminal.
 
     def __exit__(self, *_: object) -> None:
-        self.bash.communicate("kill $(jobs -p); wait\n", timeout=PATIENCE)
+        self.bash.communicate("kill $(jobs -p); kill -CONT $(jobs -p); wait\n", timeout=PATIENCE)
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self.bash.pid, signal.SIGKILL)
 
@@ -52,7 +52,7 @@ class Shell(contextlib.AbstractContextManager):
         return output
 
 
-class Commands(Case):
+class Pages(Case):
     def follow(self, page: str) -> None:
         """A busy machine may make a command miss its deadline. So a page has three tries."""
         for tries_left in (2, 1, 0):
@@ -87,6 +87,21 @@ class Commands(Case):
             for line in expected:
                 self.assertRegex(output, "(?m)^" + ".*".join(map(re.escape, line.split("..."))) + "$", command)
 
+
+class Embedded(Pages):
+    def test_a_remote_client_survives_a_frozen_and_a_dead_host(self) -> None:
+        self.follow("docs/develop/remote-clients.md")
+
+    def test_transfer_members_backup_restore_and_recovery(self) -> None:
+        self.follow("docs/develop/operate.md")
+
+    def test_the_remote_client_is_the_example(self) -> None:
+        source = "".join((TOP / "examples/locks" / name).read_text() for name in ("protocol.hpp", "lock_client.cpp"))
+        for quoted in blocks("docs/develop/remote-clients.md", "cpp"):
+            self.assertIn(" ".join(quoted.split()), " ".join(source.split()))
+
+
+class Commands(Pages):
     def test_the_readme(self) -> None:
         self.follow("README.md")
 

@@ -3,8 +3,8 @@
 #include "app/cli/backup/backup_command.hpp"
 #include "app/cli/backup/mapped_file.hpp"
 #include "app/cli/backup/store_loader.hpp"
-#include "app/cli/recover/new_cluster.hpp"
 #include "messages/snapshot_content.hpp"
+#include "persistence/new_members.hpp"
 
 #include <filesystem>
 #include <iostream>
@@ -24,7 +24,7 @@ std::string why_not_members(file_system& files, const restore_settings& settings
   std::set<std::filesystem::path> seen;
   for (const auto& each : settings.data_directories) {
     if (const auto why = why_not_new(files, each))
-      return in_plain(each, 400) + ' ' + *why;
+      return in_plain(each, 400) + ' ' + in_plain(*why, 400);
     if (!seen.insert(std::filesystem::weakly_canonical(std::filesystem::absolute(each)) / "").second)
       return "--data names " + in_plain(each, 400) + " twice; each member needs its own directory";
   }

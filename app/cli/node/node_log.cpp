@@ -6,11 +6,14 @@
 #include <nlohmann/json.hpp>
 #include <spdlog/async.h>
 #include <spdlog/fmt/chrono.h>
+#include <spdlog/pattern_formatter.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <charconv>
+#include <cstdlib>
 #include <iostream>
 
 namespace troupe {
@@ -76,16 +79,48 @@ std::string json_line(spdlog::log_clock::time_point time, std::string_view level
   return line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + '\n';
 }
 
+/// Returns whether systemd has connected `descriptor` to its journal.
+bool is_journal(int descriptor) {
+  const char* stream = std::getenv("JOURNAL_STREAM");
+  struct stat file {};
+  return stream != nullptr && ::fstat(descriptor, &file) == 0
+      && fmt::format("{}:{}", file.st_dev, file.st_ino) == stream;
+}
+
+/// Returns the start of a line that gives it a priority in the journal. The journal removes it.
+std::string_view journal_prefix(spdlog::level::level_enum level) {
+  switch (level) {
+  case spdlog::level::critical: return "<2>";
+  case spdlog::level::err: return "<3>";
+  case spdlog::level::warn: return "<4>";
+  case spdlog::level::info: return "<6>";
+  default: return "<7>";
+  }
+}
+
 /// Runs on the log's thread.
-struct json_formatter : spdlog::formatter {
+class line_formatter final : public spdlog::formatter {
+public:
+  explicit line_formatter(log_format format) : format_{format} {}
+
   void format(const spdlog::details::log_msg& message, spdlog::memory_buf_t& out) override {
+    const auto append = [&out](std::string_view text) { out.append(text.data(), text.data() + text.size()); };
+    if (is_for_journal_)
+      append(journal_prefix(message.level));
+    if (format_ != log_format::json)
+      return text_.format(message, out);
     const auto level = spdlog::level::to_string_view(message.level);
-    const auto line =
-        json_line(message.time, {level.data(), level.size()}, {message.payload.data(), message.payload.size()});
-    out.append(line.data(), line.data() + line.size());
+    append(json_line(message.time, {level.data(), level.size()}, {message.payload.data(), message.payload.size()}));
   }
 
-  [[nodiscard]] std::unique_ptr<spdlog::formatter> clone() const override { return std::make_unique<json_formatter>(); }
+  [[nodiscard]] std::unique_ptr<spdlog::formatter> clone() const override {
+    return std::make_unique<line_formatter>(format_);
+  }
+
+private:
+  log_format format_;
+  bool is_for_journal_ = is_journal(STDERR_FILENO);
+  spdlog::pattern_formatter text_{"time=%Y-%m-%dT%H:%M:%S.%fZ level=%l %v", spdlog::pattern_time_type::utc};
 };
 
 } // namespace
@@ -95,12 +130,10 @@ void set_up_logging(const node_settings& settings) {
   auto logger =
       std::make_shared<spdlog::async_logger>("troupe", std::make_shared<spdlog::sinks::stderr_sink_mt>(),
                                              spdlog::thread_pool(), spdlog::async_overflow_policy::overrun_oldest);
-  if (settings.logs_as == log_format::json)
-    logger->set_formatter(std::make_unique<json_formatter>());
-  else
-    logger->set_pattern("time=%Y-%m-%dT%H:%M:%S.%fZ level=%l %v", spdlog::pattern_time_type::utc);
+  logger->set_formatter(std::make_unique<line_formatter>(settings.logs_as));
   logger->set_level(spdlog::level::from_str(settings.log_level));
   log_to(std::move(logger));
+  log_server_names();
 }
 
 void log_for_script(int severity, std::string_view text) {
@@ -109,15 +142,17 @@ void log_for_script(int severity, std::string_view text) {
 }
 
 void write_message(log_format format, std::string_view level, const std::string& text) {
-  const auto line = format == log_format::json
-      ? json_line(spdlog::log_clock::now(), level, "message=" + in_log_quotes(text))
-      : text + '\n';
+  auto line = format == log_format::json ? json_line(spdlog::log_clock::now(), level, "message=" + in_log_quotes(text))
+                                         : text + '\n';
+  if (is_journal(STDERR_FILENO))
+    line.insert(0, journal_prefix(spdlog::level::from_str(std::string{level})));
   [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line.size());
 }
 
 void print_ready(log_format format, const std::string& pairs) {
   const auto text = "ready " + pairs;
-  std::cout << (format == log_format::json ? json_line(spdlog::log_clock::now(), "info", text) : text + '\n')
+  std::cout << (is_journal(STDOUT_FILENO) ? journal_prefix(spdlog::level::info) : "")
+            << (format == log_format::json ? json_line(spdlog::log_clock::now(), "info", text) : text + '\n')
             << std::flush;
 }
 

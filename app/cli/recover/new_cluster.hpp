@@ -11,14 +11,9 @@
 
 #include "app/cli/recover/disk_copy.hpp"
 #include "persistence/file_system.hpp"
-#include "troupe/state_machine.hpp"
-#include "troupe/storage.hpp"
 #include "troupe/types.hpp"
 
-#include <functional>
 #include <map>
-#include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,19 +30,10 @@ struct new_cluster {
   std::vector<std::string> old;
 };
 
-/// Why `directory` cannot become a new member's; nothing if it can: it is empty, or not there yet.
-[[nodiscard]] std::optional<std::string> why_not_new(file_system& files, const std::string& directory);
-
 /// Makes it. Returns the old directories that cannot be written, such as those of a backup: nodes could still start on
 /// them. Throws `io_error` or `storage_error`, also if a node uses an old directory, and then the old directories are
 /// as they were and nothing is left of what was written; and `std::runtime_error` with words for the user if it failed
 /// later.
 [[nodiscard]] std::vector<std::string> found_anew(file_system& files, const new_cluster& what);
-
-/// Founds a cluster whose state is a snapshot. `members` has the directory of each, and `content` is called for each.
-/// No node starts on any directory until the data of all are durable. Each is marked for `check_first_start`.
-void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
-                       const snapshot_mark& mark, feature_level level,
-                       const std::function<std::unique_ptr<chunk_source>()>& content);
 
 } // namespace troupe

@@ -14,6 +14,7 @@
 #include "messages/shard_map.hpp"
 #include "persistence/errors.hpp"
 #include "persistence/inspected_files.hpp"
+#include "persistence/new_members.hpp"
 #include "troupe/storage.hpp"
 
 #include <algorithm>
@@ -117,7 +118,7 @@ exit_code make_new_cluster(file_system& files, const recover_settings& settings,
                   exit_code::usage);
   for (const auto& each : settings.to)
     if (const auto why = why_not_new(files, each))
-      return refuse(in_plain(each) + " " + *why, exit_code::usage);
+      return refuse(in_plain(each) + " " + in_plain(*why, 400), exit_code::usage);
   if (std::set<std::string>{settings.to.begin(), settings.to.end()}.size() < settings.to.size())
     return refuse("--to names one directory twice; each member needs its own", exit_code::usage);
   for (const auto at : result.clusters.front())

@@ -1,0 +1,16 @@
+/// \file
+/// Advice is written with the server's flags and verbs, and nodes send it to each other in that form.
+/// It gets the library's names where it reaches an embedding program.
+#pragma once
+
+#include <string>
+
+namespace troupe {
+
+/// Returns `text` for the user of a `node`. `troupe cert` and `troupe recover` stay, since they work on files.
+[[nodiscard]] std::string with_library_names(std::string text);
+
+/// Returns `text` for the user of a `durable_peer`, which has fixed members and no backups.
+[[nodiscard]] std::string with_bare_peer_names(std::string text);
+
+} // namespace troupe

@@ -1,0 +1,48 @@
+/// \file
+/// Writes the data directories of a new cluster offline, as if its members had founded it together.
+#pragma once
+
+#include "messages/founding.hpp"
+#include "persistence/data_directory.hpp"
+#include "persistence/file_system.hpp"
+#include "troupe/state_machine.hpp"
+#include "troupe/storage.hpp"
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace troupe {
+
+/// Why `directory` cannot become a new member's; nothing if it can: it is empty, or not there yet.
+[[nodiscard]] std::optional<std::string> why_not_new(file_system& files, const std::string& directory);
+
+/// Founds a cluster whose state is a snapshot. `members` has the directory of each, and `content` is called for each.
+/// No node starts on any directory until the data of all are durable. Each is marked for `check_first_start`.
+void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
+                       const snapshot_mark& mark, feature_level level,
+                       const std::function<std::unique_ptr<chunk_source>()>& content);
+
+/// The steps that `found_on_snapshot` shares with a recovery.
+namespace drafting {
+
+/// Returns where a member's identity lies until its data are complete. No node starts without an identity.
+[[nodiscard]] std::string draft_in(const std::string& directory);
+/// Gives what root creates to the owner of `model`, whose node has to read it.
+void give_to_owner_of(const std::string& model, const std::string& path);
+/// Returns a new random disk id for each member.
+[[nodiscard]] member_disks draw_disks(const std::map<peer_id, std::string>& members);
+[[nodiscard]] std::vector<peer_id> ids_of(const member_disks& disks);
+/// Makes `draft` the identity of a member of a cluster that these disks have founded.
+void remember_founding(data_directory& draft, const member_disks& disks);
+/// Removes all that was written for these members.
+void remove_drafts(const std::map<peer_id, std::string>& members);
+/// Moves the identity into place, so that a node can start there.
+void finish(file_system& files, const std::string& directory);
+
+} // namespace drafting
+
+} // namespace troupe

@@ -1,0 +1,94 @@
+// An embedder's errors name the library's settings and calls, and none of the server's flags and verbs.
+#include "actors/logging.hpp"
+#include "actors/members/remedies.hpp"
+#include "messages/library_names.hpp"
+#include "tests/library/nodes.hpp"
+#include "troupe/durable_peer.hpp"
+
+#include <spdlog/sinks/ostream_sink.h>
+
+#include <fstream>
+#include <sstream>
+
+namespace troupe::library::advice_test {
+
+using doctest::Contains;
+
+/// Returns the string literals of a source, with a line for each statement.
+std::string literals_of(const std::filesystem::path& source) {
+  std::string all;
+  std::ifstream in{source};
+  for (std::string line; std::getline(in, line);) {
+    bool is_inside = false;
+    for (std::size_t at = 0; at < line.size() && (is_inside || line.compare(at, 2, "//") != 0); ++at)
+      if (line[at] == '"' && (is_inside || at == 0 || line[at - 1] != '\''))
+        is_inside = !is_inside;
+      else if (is_inside)
+        all += line[line[at] == '\\' ? ++at : at];
+      else if (line[at] == ';' || line[at] == '?' || line[at] == '(')
+        all += line[at] == ';' ? '\n' : ' ';
+  }
+  return all;
+}
+
+bool names_the_server(std::string text) {
+  for (const std::string_view fine : {"troupe recover --help", "troupe recover", "troupe cert and --hosts",
+                                      "troupe cert node and a new --name", "troupe cert", "troupe data directory"})
+    while (text.find(fine) != std::string::npos)
+      text.erase(text.find(fine), fine.size());
+  for (const std::string_view start : {" --", "(--", "troupe ", "TROUPE "})
+    for (auto at = text.find(start); at != std::string::npos; at = text.find(start, at + 1))
+      if (std::isalpha(static_cast<unsigned char>(text[at + start.size()])) != 0)
+        return true;
+  return false;
+}
+
+TEST_CASE("Each flag and verb in the library's sources has a name for embedders") {
+  int found = 0;
+  for (const auto* folder : {TROUPE_SOURCES "/actors", TROUPE_SOURCES "/persistence"})
+    for (const auto& each : std::filesystem::recursive_directory_iterator{folder}) {
+      std::istringstream statements{each.path().string().ends_with("pp") ? literals_of(each) : ""};
+      for (std::string text; std::getline(statements, text);)
+        if (names_the_server(text)) {
+          ++found;
+          CHECK_MESSAGE(!names_the_server(with_library_names(text)), "messages/library_names.cpp lacks: ", text);
+        }
+    }
+  CHECK(found > 40);
+  CHECK(with_library_names("/srv/app--tls is full") == "/srv/app--tls is full");
+  CHECK(with_bare_peer_names(lost_disk_remedy(peer_id{2}, true))
+        == "If that is lost, make a new cluster with troupe recover");
+}
+
+TEST_CASE("The exceptions and the log of a node and a durable peer advise what these have") {
+  nodes_of<> two{2};
+  const auto start = [](const node_config& config) { const node made{config, std::make_shared<counter>()}; };
+  two.start(0, std::make_shared<counter>());
+  two.start(1, std::make_shared<counter>());
+  REQUIRE_FALSE(two[0].submit("1").get().refused);
+  two.nodes.clear();
+
+  auto config = two.config(0);
+  config.id = peer_id{2};
+  CHECK_THROWS_WITH(start(config), Contains("Use config.id = 1, or"));
+  config = two.config(0);
+  config.listen = "0.0.0.0:0";
+  CHECK_THROWS_WITH_AS(start(config), Contains("set config.insecure"), listen_error);
+  config = two.config(0);
+  config.peers.erase(peer_id{2});
+  CHECK_THROWS_WITH(start(config), Contains("in config.peers, and then use change_members"));
+  const auto service = two.system.spawn(pass_on, caf::actor_cast<caf::actor>(two.test));
+  CHECK_THROWS_WITH(static_cast<void>(make(two.system, config, service)), Contains("The members are fixed"));
+
+  config = two.config(0);
+  config.peers[peer_id{3}] = free_addresses(1)[0];
+  std::ostringstream log;
+  const auto before =
+      exchange_logs(std::make_shared<spdlog::logger>("", std::make_shared<spdlog::sinks::ostream_sink_mt>(log)));
+  CHECK_NOTHROW(start(config));
+  exchange_logs(before);
+  CHECK(log.str().find("call change_members at a member to add node 3") != std::string::npos);
+  CHECK_FALSE(names_the_server(log.str()));
+}
+
+} // namespace troupe::library::advice_test
