@@ -33,8 +33,10 @@ std::uint64_t new_backup_name(const connection_call& c) {
 /// The leader writes the backup, and each READ fetches one piece.
 dispatch_result troupe_backup(connection_call& c) {
   using commands::backup_step;
-  if (!c.connection.requests.is_idle())
-    return dispatch_result::postponed(); // Behind an entry this query would go through the log, too.
+  // Behind an entry this query would go through the log, too. The queries of many shards may be under way together.
+  const auto& requests = c.connection.requests;
+  if (requests.has_entries() || (!requests.is_idle() && requests.may_overlap(root_store)))
+    return dispatch_result::postponed();
   if (c.size() == 3 && c.is(2, "done"))
     return record_backup(c);
   if (c.size() == 3 && c.is(2, "cluster"))
@@ -54,7 +56,7 @@ dispatch_result troupe_backup(connection_call& c) {
   const auto step = is_begin ? backup_step::begin : is_read ? backup_step::read : backup_step::end;
   const auto query =
       commands::backup_query(step, name, static_cast<std::uint64_t>(*number), c.connection.node.unix_time());
-  return c.submit({.is_read = true, .bytes = query.size(), .values = 1, .needs_leader = true},
+  return c.submit({.is_read = true, .bytes = query.size(), .values = is_read ? 1U : 0U, .needs_leader = true},
                   [&](std::string& out) { out += query; });
 }
 

@@ -6,7 +6,9 @@
 #include "app/store/open_backups.hpp"
 #include "messages/features.hpp"
 
+#include <algorithm>
 #include <array>
+#include <deque>
 
 namespace troupe::resp {
 
@@ -21,7 +23,8 @@ bool may_read_users(const connection_state& connection) {
   return may && !may->check(*connection.node.table.find(backup), backup);
 }
 
-/// Reads a backup of each store in turn, and sends them as one file. A failure on the way ends the connection.
+/// Reads a backup of each store, and sends them as one file. A failure on the way ends the connection.
+/// While shards are small, the next ones are read meanwhile. Each of those holds one piece at most.
 class pending_sync final : public pending_command {
 public:
   explicit pending_sync(const connection_call& c)
@@ -32,75 +35,111 @@ public:
     mark_.resize(mark_bytes);
   }
 
-  void request(backup_step next, connection_state& connection) {
-    step_ = next;
-    piece_ = next == backup_step::read ? piece_ + 1 : 0;
-    const auto number = next == backup_step::begin && !may_read_users(connection) ? 1 : piece_;
-    connection.requests.submit_part(sequence_, store_, operation::query,
-                                    commands::backup_query(next, name_, number, connection.node.unix_time()));
+  void begin(store_id store, connection_state& connection) {
+    sources_.push_back({store});
+    request(sources_.back(), backup_step::begin, connection);
   }
 
   output step(const event& what, connection_state& connection) override {
     if (const auto* answer = std::get_if<answered>(&what))
-      return receive(answer->reply, connection);
-    if (std::holds_alternative<woken>(what) && wakes_at_)
-      read_on(connection);
-    return {};
+      return receive(*answer, connection);
+    return std::holds_alternative<woken>(what) && wakes_at_ ? advance(connection) : output{};
   }
 
-  void abandon(connection_state& connection) override { request(backup_step::end, connection); }
+  void abandon(connection_state& connection) override {
+    for (auto& each : sources_)
+      if (each.step != backup_step::end)
+        request(each, backup_step::end, connection);
+  }
   [[nodiscard]] std::optional<instant> wakes_at() const override { return wakes_at_; }
 
 private:
-  output receive(std::string_view reply, connection_state& connection) {
-    auto& is_closing = connection.client.is_closing;
-    if (step_ == backup_step::end)
-      return is_closing ? output{.is_done = true} : begin_next_store(connection);
+  static constexpr auto piece_bytes = commands::rdb_writer::piece_bytes;
+  static constexpr std::size_t most_sources = 16;
+
+  struct source {
+    store_id store = root_store;
+    backup_step step = backup_step::begin; ///< Of the last request. Nothing waits for the answer to `end`.
+    bool is_awaited = false;
+    bool may_begin_anew = true; ///< Once, and only until its first bytes are sent.
+    std::uint64_t piece = 0;
+    std::size_t bytes = 0;
+    std::string held = {};
+  };
+
+  void request(source& from, backup_step next, connection_state& connection) const {
+    from.step = next;
+    from.is_awaited = next != backup_step::end;
+    from.piece = next == backup_step::read ? from.piece + 1 : 0;
+    const auto number = next == backup_step::begin && !may_read_users(connection) ? 1 : from.piece;
+    connection.requests.submit_part(sequence_, from.store, operation::query,
+                                    commands::backup_query(next, name_, number, connection.node.unix_time()), {},
+                                    next == backup_step::read ? std::min(expected_bytes_, piece_bytes) : 0);
+  }
+
+  output receive(const answered& answer, connection_state& connection) {
+    const auto reply = answer.reply;
+    const auto from = std::ranges::find(sources_, answer.store, &source::store);
+    if (from == sources_.end() || !std::exchange(from->is_awaited, false))
+      return {};
     if (reply.starts_with('-') && !has_begun_)
       return {.is_done = true, .reply = std::string{reply}};
-    if (reply.starts_with('-') || is_closing) {
-      is_closing = true;
-      abandon(connection);
+    if (reply.starts_with("-NOBACKUP") && from->may_begin_anew) { // It may have waited too long for its turn.
+      *from = {.store = from->store, .may_begin_anew = false};
+      request(*from, backup_step::begin, connection);
       return {};
+    }
+    if (reply.starts_with('-') || connection.client.is_closing) {
+      connection.client.is_closing = true;
+      abandon(connection);
+      return {.is_done = true};
     }
     if (!std::exchange(has_begun_, true))
       connection.requests.push("$EOF:" + mark_ + "\r\n");
     if (reply.starts_with("$0\r")) {
-      request(backup_step::end, connection);
-      return {};
+      request(*from, backup_step::end, connection);
+    } else if (from->step == backup_step::read) {
+      const auto piece = reply.substr(0, reply.size() - 2).substr(reply.find('\n') + 1);
+      from->held += piece;
+      from->bytes += piece.size();
+      if (from == sources_.begin())
+        send_held(connection);
     }
-    if (step_ == backup_step::read)
-      send_piece(reply.substr(0, reply.size() - 2).substr(reply.find('\n') + 1), connection);
-    read_on(connection);
-    return {};
+    return advance(connection);
   }
 
-  /// Holds back the last bytes, since they may be the end mark and checksum of the store's own file.
-  void send_piece(std::string_view piece, connection_state& connection) {
-    held_ += piece;
+  /// Holds back the last bytes of the first source, since they may be the end mark and checksum of its own file.
+  void send_held(connection_state& connection) {
+    auto& held = sources_.front().held;
     const auto sure =
-        std::string_view{held_}.substr(0, held_.size() - std::min(held_.size(), commands::rdb_writer::end_bytes));
+        std::string_view{held}.substr(0, held.size() - std::min(held.size(), commands::rdb_writer::end_bytes));
     checksum_ = commands::dump::checksum(sure, checksum_);
     connection.requests.push(sure);
-    held_.erase(0, sure.size());
+    held.erase(0, sure.size());
+    sources_.front().may_begin_anew = false;
   }
 
-  /// Requests the next piece once the client has read most of the earlier ones.
-  void read_on(connection_state& connection) {
+  /// Sends whole stores and requests more, once the client has read most of what was sent.
+  output advance(connection_state& connection) {
     wakes_at_.reset();
-    if (connection.requests.replies().unsent_bytes() > commands::rdb_writer::piece_bytes)
-      wakes_at_ = connection.node.now + std::chrono::milliseconds{5};
-    else
-      request(backup_step::read, connection);
-  }
-
-  output begin_next_store(connection_state& connection) {
-    held_.clear();
-    store_ = store_ == root_store ? 0 : store_ + 1;
-    if (connection.node.shards && store_ < shard_count) {
-      request(backup_step::begin, connection);
-      return {};
+    for (;; sources_.pop_front()) {
+      if (connection.requests.replies().unsent_bytes() > piece_bytes) {
+        wakes_at_ = connection.node.now + std::chrono::milliseconds{5};
+        return {};
+      }
+      if (sources_.empty() || sources_.front().step != backup_step::end)
+        break;
+      send_held(connection);
+      expected_bytes_ = std::max(sources_.front().bytes, expected_bytes_ / 2);
     }
+    for (auto& each : sources_)
+      if (!each.is_awaited && each.step != backup_step::end && (&each == &sources_.front() || each.bytes < piece_bytes))
+        request(each, backup_step::read, connection);
+    const auto width = std::clamp<std::size_t>(2 * piece_bytes / (expected_bytes_ + 1), 1, most_sources);
+    while (connection.node.shards && next_shard_ < shard_count && sources_.size() < width)
+      begin(next_shard_++, connection);
+    if (!sources_.empty())
+      return {};
     std::string end(1, static_cast<char>(commands::rdb_mark::end));
     commands::dump::append_number(end, commands::dump::checksum(end, checksum_), sizeof checksum_);
     return {.is_done = true, .reply = end + mark_, .was_waiting = true};
@@ -108,11 +147,10 @@ private:
 
   std::uint64_t sequence_;
   std::uint64_t name_;
-  std::string mark_; ///< Ends the transfer, whose size is not known before.
-  store_id store_ = root_store;
-  backup_step step_ = backup_step::begin;
-  std::uint64_t piece_ = 0;
-  std::string held_;
+  std::string mark_;           ///< Ends the transfer, whose size is not known before.
+  std::deque<source> sources_; ///< In the order of the file.
+  store_id next_shard_ = 0;
+  std::size_t expected_bytes_ = piece_bytes; ///< Of a store, by the last ones. So group 0 is read alone.
   std::uint64_t checksum_ = 0;
   std::optional<instant> wakes_at_;
   bool has_begun_ = false;
@@ -125,7 +163,7 @@ dispatch_result send_rdb(connection_call& c) {
     return dispatch_result::postponed();
   auto transfer = std::make_unique<pending_sync>(c);
   c.connection.requests.reserve(c);
-  transfer->request(backup_step::begin, c.connection);
+  transfer->begin(root_store, c.connection);
   return dispatch_result::awaiting(std::move(transfer));
 }
 

@@ -5,6 +5,7 @@
 #include "messages/features.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::sharding {
 
@@ -91,7 +92,13 @@ void shard_export::read(std::uint64_t number, move_report& out) {
 void shard_export::make_next_part() {
   ++parts_;
   part_.clear();
-  if (!view_) {
+  fill_from_view();
+  if (!part_.empty()) {
+    kind_ = part_kind::view;
+  } else if (!view_end_.empty()) {
+    kind_ = part_kind::view_end;
+    part_ = std::exchange(view_end_, {});
+  } else {
     kind_ = part_kind::commands;
     shard_bytes_ = 0;
     if (!recorded_.empty()) {
@@ -99,22 +106,25 @@ void shard_export::make_next_part() {
       shard_bytes_ = recorded_.front().shard_bytes;
       recorded_.pop_front();
     }
-    return;
   }
-  if (chunk_at_ == chunk_.size()) {
-    chunk_ = view_->next_chunk();
-    chunk_at_ = 0;
+}
+
+// Each part costs a read and a commit, so it takes as many chunks as fit.
+void shard_export::fill_from_view() {
+  while (view_ && part_.size() < part_bytes_) {
+    if (chunk_at_ == chunk_.size()) {
+      chunk_ = view_->next_chunk();
+      chunk_at_ = 0;
+    }
+    if (chunk_.empty())
+      view_.reset();
+    // A chunk that is a little too large goes whole. Its small rest might cost another commit.
+    const auto left = chunk_.size() - chunk_at_;
+    const auto room = part_bytes_ - part_.size();
+    const auto taken = left <= room + part_bytes_ / 4 ? left : room;
+    part_.append(chunk_, chunk_at_, taken);
+    chunk_at_ += taken;
   }
-  kind_ = chunk_.empty() ? part_kind::view_end : part_kind::view;
-  if (chunk_.empty()) {
-    view_.reset();
-    part_ = view_end_;
-    return;
-  }
-  // A chunk that is a little too large goes whole. Its small rest would cost another commit.
-  const auto left = chunk_.size() - chunk_at_;
-  part_.assign(chunk_, chunk_at_, left <= part_bytes_ + part_bytes_ / 4 ? left : part_bytes_);
-  chunk_at_ += part_.size();
 }
 
 std::shared_ptr<built_state> as_part(shard_id shard, lent_copy lent, std::shared_ptr<lent_copies> into) {

@@ -46,12 +46,13 @@ private:
   };
 
   void make_next_part();
+  void fill_from_view();
 
   std::shared_ptr<state_machine> machine_; ///< Its view may refer to it.
   std::unique_ptr<state_view> view_;       ///< Null once it has ended.
   std::string chunk_;
   std::size_t chunk_at_ = 0;
-  std::string view_end_;
+  std::string view_end_; ///< Empty once it is sent.
   std::size_t part_bytes_;
   std::deque<recorded_part> recorded_; ///< Each but the last counts as `part_bytes_`.
   duration last_part_took_{};

@@ -3,8 +3,9 @@
 #include "app/cli/backup/backup_file.hpp"
 #include "app/cli/backup/joined_rdb.hpp"
 #include "app/cli/backup/patient_client.hpp"
-#include "app/cli/backup/rdb_checksum.hpp"
 #include "app/cli/backup/retention.hpp"
+#include "app/cli/backup/shard_copies.hpp"
+#include "app/cli/backup/store_copy.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
 #include "app/cli/standard_streams.hpp"
@@ -15,15 +16,13 @@
 #include <chrono>
 #include <iostream>
 #include <string>
+#include <utility>
 
 namespace troupe {
 
 namespace {
 
 using namespace backup;
-
-/// How often a backup begins anew because its leader has changed.
-constexpr int most_beginnings = 5;
 
 std::string path_of_backup(const backup_settings& settings) {
   return settings.keep == 0
@@ -66,8 +65,7 @@ public:
                     "an import is under way, so this backup may lack keys of its source. It does not count as the last "
                     "backup");
     // The backup is good without this record, which older releases do not keep. Full disks refuse it for long.
-    patient_client hasty{settings_.at, settings_.access,
-                         std::min<duration>(settings_.timeout, std::chrono::seconds{3})};
+    patient_client hasty{settings_.at, settings_.access, short_timeout()};
     const auto recorded = hasty.ask({"TROUPE", "BACKUP", "DONE"});
     if (!recorded.is_ok() && settings_.keep > 0)
       std::cerr << "troupe backup: the cluster has not recorded this backup for its metrics: "
@@ -76,6 +74,13 @@ public:
   }
 
 private:
+  using step = store_copy::step;
+
+  /// Returns the timeout of requests that the backup does not depend on.
+  [[nodiscard]] duration short_timeout() const {
+    return std::min<duration>(settings_.timeout, std::chrono::seconds{3});
+  }
+
   exit_code delete_surplus() try {
     const auto older =
         review_backups({path_, origin_, static_cast<std::uint64_t>(keys_), joined_.bytes()}, settings_.keep);
@@ -109,10 +114,10 @@ private:
     return code;
   }
 
-  exit_code refuse(const resp_reply& why) {
-    if (why.is_lost() && shard_ >= 0)
+  exit_code refuse(const resp_reply& why, int shard = -1) {
+    if (why.is_lost() && shard >= 0)
       return refuse(exit_code::unreachable,
-                    to_string(settings_.at) + ": shard " + std::to_string(shard_) + ": " + server_error(why.text)
+                    to_string(settings_.at) + ": shard " + std::to_string(shard) + ": " + server_error(why.text)
                         + "; troupe shard status shows whether its group has a leader");
     if (why.is_lost())
       return refuse(exit_code::unreachable, to_string(settings_.at) + ": " + server_error(why.text));
@@ -125,20 +130,30 @@ private:
                   to_string(settings_.at) + ": " + server_error(why.text));
   }
 
+  exit_code refuse(step failure, const resp_reply& why, int shard = -1) {
+    if (failure == step::gone_too_often)
+      return refuse(exit_code::no_leader,
+                    to_string(settings_.at) + ": the leader has changed " + std::to_string(store_copy::most_beginnings)
+                        + " times during the backup, or ran short of memory; run it again when the cluster is calm");
+    if (failure == step::damaged)
+      return refuse(exit_code::failed,
+                    "what came is not what the node has sent: its checksum is wrong. No backup was "
+                    "made; run it again");
+    return refuse(why, shard);
+  }
+
   exit_code copy_cluster() {
-    const auto code = copy_whole({"TROUPE", "BACKUP", "BEGIN"});
-    if (!is_sharded_)
+    store_copy root{""};
+    auto code = copy_root(root);
+    if (root.is_open())
+      static_cast<void>(client_.try_all({root.end_request()}, short_timeout()));
+    if (code != exit_code::ok || !is_sharded_)
       return code;
-    // A shard waits in memory until it is whole, so that it can begin anew by itself.
-    for (; shard_ < shard_count; ++shard_) {
-      if (const auto part = copy_whole({"TROUPE", "BACKUP", "BEGIN", shard_ < 0 ? "ROOT" : std::to_string(shard_)});
-          part != exit_code::ok)
-        return part;
-      if (!joined_.add(shard_bytes_))
-        return refuse(exit_code::failed, file_.trouble());
-      earlier_keys_ = keys_;
-    }
-    return exit_code::ok;
+    shard_copies shards;
+    while (code == exit_code::ok && !shards.is_done())
+      code = copy_round(shards);
+    static_cast<void>(client_.try_all(shards.last_requests(), short_timeout()));
+    return code;
   }
 
   /// Returns the cluster's id. An older node has no command for a user with only `+troupe|backup`, and a cluster of
@@ -155,77 +170,87 @@ private:
             is_known ? name : '@' + std::to_string(commands::dump::checksum(to_string(settings_.at)))};
   }
 
-  /// Begins anew if the leader changes. Returns at once if it finds that the cluster is sharded.
-  exit_code copy_whole(const std::vector<std::string>& begin) {
-    for (int beginning = 1;; ++beginning) {
-      const auto begun = client_.ask(begin);
-      if (!is_sharded_ && begun.is_error("SHARDED")) {
-        is_sharded_ = true;
-        return exit_code::ok;
+  /// Copies group 0, which without shards has all data. With shards it waits in memory until it is whole.
+  exit_code copy_root(store_copy& root) {
+    for (auto code = exit_code::ok;;) {
+      const auto reply = client_.ask(root.request());
+      if (reply.is_error("SHARDED") && !std::exchange(is_sharded_, true)) {
+        root = store_copy{"ROOT"};
+        continue;
       }
-      if (const auto code = copy(begun); code != exit_code::ok || std::exchange(is_whole_, false))
+      switch (const auto next = root.receive(reply)) {
+      case step::begun: code = begin_root(root); break;
+      case step::piece: code = root.pieces() == 1 ? add_head(reply.text) : add_to_root(reply.text); break;
+      case step::whole:
+        return !is_sharded_ || joined_.add(root_bytes_) ? exit_code::ok : refuse(exit_code::failed, file_.trouble());
+      case step::gone:
+        if (!is_sharded_ && !joined_.rewind())
+          return refuse(exit_code::failed,
+                        "the leader has changed meanwhile, or ran short of memory, and stdout cannot be begun anew: "
+                        "the copy is not whole; run it again");
+        break;
+      default: return refuse(next, reply);
+      }
+      if (code != exit_code::ok)
         return code;
-      if (!is_sharded_ && !joined_.rewind())
-        return refuse(exit_code::failed,
-                      "the leader has changed meanwhile, or ran short of memory, and stdout cannot be begun anew: "
-                      "the copy is not whole; run it again");
-      if (beginning == most_beginnings)
-        return refuse(exit_code::no_leader,
-                      to_string(settings_.at) + ": the leader has changed " + std::to_string(most_beginnings)
-                          + " times during the backup, or ran short of memory; run it again when the cluster is calm");
     }
   }
 
-  /// Reads all pieces, unless the backup is gone: then `is_whole_` stays false.
-  exit_code copy(const resp_reply& begun) {
-    if (begun.what != resp_reply::kind::array || begun.elements.size() != 3)
-      return refuse(begun);
-    const auto name = begun.elements[0].text;
-    keys_ = earlier_keys_ + begun.elements[1].number;
-    index_ = begun.elements[2].number;
-    if (shard_ < 0) {
-      const auto cluster = ask_cluster_name();
-      if (cluster.what != resp_reply::kind::bulk)
-        return refuse(cluster);
-      origin_ = {cluster.text, static_cast<std::uint64_t>(index_)};
-    }
-    shard_bytes_.clear();
-    rdb_checksum checksum;
-    for (std::uint64_t number = 1;; ++number) {
-      auto piece = client_.ask({"TROUPE", "BACKUP", "READ", name, std::to_string(number)});
-      if (piece.is_error("NOBACKUP"))
-        return exit_code::ok;
-      if (piece.what != resp_reply::kind::bulk)
-        return refuse(piece);
-      if (piece.text.empty())
-        break;
-      const bool is_head = number == 1 && shard_ < 0;
-      if (is_head)
-        is_importing_ = commands::is_taken_during_import(piece.text);
-      if (is_importing_ && settings_.keep > 0)
-        break;
-      checksum.add(piece.text);
-      if (is_head)
-        piece.text = with_origin(piece.text, origin_);
-      if (is_sharded_)
-        shard_bytes_ += piece.text;
-      else if (!joined_.add_piece(piece.text))
-        return refuse(exit_code::failed, file_.trouble());
-      progress_.show(std::chrono::steady_clock::now(),
-                     "backup of " + std::to_string(keys_)
-                         + " keys: " + size_in_words(joined_.bytes() + shard_bytes_.size()));
-    }
-    static_cast<void>(client_.ask({"TROUPE", "BACKUP", "END", name}));
+  exit_code begin_root(const store_copy& root) {
+    keys_ = root.keys();
+    index_ = root.index();
+    root_bytes_.clear();
+    const auto cluster = ask_cluster_name();
+    if (cluster.what != resp_reply::kind::bulk)
+      return refuse(cluster);
+    origin_ = {cluster.text, static_cast<std::uint64_t>(index_)};
+    return exit_code::ok;
+  }
+
+  exit_code add_head(const std::string& piece) {
+    is_importing_ = commands::is_taken_during_import(piece);
     if (is_importing_ && settings_.keep > 0)
       return refuse(exit_code::failed,
                     "an import is under way, so a backup may lack keys of its source. None was made, and no older one "
                     "is deleted; run it again after the import");
-    if (!checksum.matches())
-      return refuse(exit_code::failed,
-                    "what came is not what the node has sent: its checksum is wrong. No backup was "
-                    "made; run it again");
-    is_whole_ = true;
+    return add_to_root(with_origin(piece, origin_));
+  }
+
+  exit_code add_to_root(const std::string& piece) {
+    if (is_sharded_)
+      root_bytes_ += piece;
+    else if (!joined_.add_piece(piece))
+      return refuse(exit_code::failed, file_.trouble());
+    show_progress(root_bytes_.size());
     return exit_code::ok;
+  }
+
+  /// Only failed requests are repeated, because each BEGIN takes one of its shard's few places for backups.
+  /// For the same reason all replies are received, also behind a failure: their views must be freed.
+  exit_code copy_round(shard_copies& shards) {
+    const auto round = shards.next_round();
+    auto replies = client_.try_all(round.commands, settings_.timeout);
+    auto code = exit_code::ok;
+    for (std::size_t i = 0; i < round.shards.size(); ++i) {
+      const bool repeats = code == exit_code::ok && outcome_of(replies[i]) != try_outcome::replied;
+      const auto reply = repeats ? client_.ask(round.commands[i]) : std::move(replies[i]);
+      if (const auto next = shards.receive(round.shards[i], reply); next >= step::refused && code == exit_code::ok)
+        code = refuse(next, reply, round.shards[i]);
+    }
+    if (code != exit_code::ok)
+      return code;
+    while (const auto whole = shards.take_whole()) {
+      if (!joined_.add(whole->bytes))
+        return refuse(exit_code::failed, file_.trouble());
+      keys_ += whole->copy.keys();
+    }
+    show_progress(shards.held_bytes());
+    return exit_code::ok;
+  }
+
+  void show_progress(std::size_t held_bytes) {
+    progress_.show(std::chrono::steady_clock::now(),
+                   "backup of " + std::to_string(keys_) + " keys: " + size_in_words(joined_.bytes() + held_bytes));
   }
 
   const backup_settings& settings_;
@@ -237,12 +262,9 @@ private:
   std::int64_t keys_ = 0;
   std::int64_t index_ = 0;
   backup_origin origin_;
-  bool is_whole_ = false;
   bool is_importing_ = false; ///< As of the copied state.
   bool is_sharded_ = false;
-  int shard_ = -1; ///< The one that is being copied. Group 0 comes first, as -1.
-  std::string shard_bytes_;
-  std::int64_t earlier_keys_ = 0; ///< Of the shards that are written.
+  std::string root_bytes_;
 };
 
 } // namespace

@@ -29,6 +29,11 @@ public:
     return call(commands, true);
   }
 
+  /// Sends the commands once, on the present connection. The caller repeats only those that have failed.
+  [[nodiscard]] std::vector<resp_reply> try_all(const cluster_connection::command_list& commands, duration timeout) {
+    return nodes_.present_connection().call_all(commands, timeout);
+  }
+
   /// For what may not be carried out twice: asks again only if it certainly was not.
   [[nodiscard]] resp_reply ask_once(const std::vector<std::string>& words) { return call({words}, false).front(); }
 
