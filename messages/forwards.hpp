@@ -3,9 +3,11 @@
 #pragma once
 
 #include "messages/single_entry.hpp"
+#include "messages/wire.hpp"
 #include "troupe/raft_messages.hpp"
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <variant>
@@ -28,8 +30,12 @@ struct shard_status {
 struct change_of_members {
   std::string_view request;
 };
-/// A query of one empty entry. The leader replies with its term and the read index.
-struct index_request {};
+/// A query of one entry of kind `no_op`. The leader replies with its term and the read index.
+struct index_request {
+  /// The sender's term after its reads arrived (docs/decisions/0046-follower-reads.md). 0: it names none.
+  /// It is the entry's content, which releases before 0.6 leave empty and ignore.
+  term_number term = {};
+};
 /// A command of one entry of kind `no_op`, with content: see evaluation_report.hpp. It gets no reply.
 /// Release 0.3 ignores it, because no client may send that kind.
 struct about_evaluation {
@@ -50,8 +56,11 @@ using meaning = std::variant<keep_alive, shard_status, change_of_members, index_
   const auto first = first_entry(message.block);
   if (first.kind == entry_kind::configuration)
     return forwarded::change_of_members{first.content};
-  if (first.kind == entry_kind::no_op && message.what == operation::query)
-    return forwarded::index_request{};
+  if (first.kind == entry_kind::no_op && message.what == operation::query) {
+    wire_reader in{first.content};
+    const term_number term{in.take<std::uint64_t>()};
+    return forwarded::index_request{in.complete() ? term : term_number{}};
+  }
   if (first.kind == entry_kind::no_op && !first.content.empty())
     return forwarded::about_evaluation{first.content};
   if (first.kind == entry_kind::command && message.about.group == status_group)
@@ -69,8 +78,12 @@ using meaning = std::variant<keep_alive, shard_status, change_of_members, index_
                                           forwarded::change_of_members change) {
   return {about, number, operation::command, single_entry(entry_kind::configuration, change.request)};
 }
-[[nodiscard]] inline forward make_forward(const envelope& about, std::uint64_t number, forwarded::index_request) {
-  return {about, number, operation::query, single_entry(entry_kind::no_op)};
+[[nodiscard]] inline forward make_forward(const envelope& about, std::uint64_t number,
+                                          forwarded::index_request request) {
+  std::string content;
+  if (request.term != term_number{})
+    wire_writer{content}.put(request.term.value());
+  return {about, number, operation::query, single_entry(entry_kind::no_op, content)};
 }
 [[nodiscard]] inline forward make_forward(const envelope& about, forwarded::about_evaluation news) {
   return {about, 0, operation::command, single_entry(entry_kind::no_op, news.content)};

@@ -64,6 +64,12 @@
   each(Q3, reuses_read_round) \
   each(Q4, old_term_confirms_read) \
   each(Q5, reads_before_apply) \
+  each(Q9, read_joins_earlier_request) \
+  each(Q10, damaged_follower_names_term) \
+  each(Q11, any_term_confirms_read) \
+  each(Q12, pair_reads_during_change) \
+  each(Q13, any_pair_confirms_read) \
+  each(Q14, pair_reads_before_commit) \
   each(C2, uncertain_as_failed) \
   each(C3, snapshot_omits_sessions) \
   each(C3_open, snapshot_omits_batch_header) \
@@ -103,6 +109,9 @@
   each(G6, read_overtakes_timer) \
   each(G7, no_entry_for_timer) \
   each(G8, timer_keeps_old_time) \
+  each(G9, watch_skips_acknowledged) \
+  each(G10, watch_ignores_snapshot) \
+  each(G11, stale_read_of_any_age) \
   each(V1, fork_shares_generation) \
   each(V2, fork_lacks_blocked_clients) \
   each(V3, fork_runs_duplicate) \
@@ -162,6 +171,8 @@
   each(H32, recovery_omits_log_tail) \
   each(H33, recovery_ignores_sealed_copy) \
   each(H34, recovery_ignores_survivor) \
+  each(H35, mixes_query_copies) \
+  each(H36, runs_late_queries) \
   each(N1, write_ignores_budget) \
   each(N2, unbounded_command_growth) \
   each(N3, unbounded_transaction_growth) \

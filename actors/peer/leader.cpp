@@ -22,6 +22,8 @@ leader::leader(raft_state& peer) : peer_{peer} {
 void leader::end(refusal why) {
   for (const auto ticket : reads_.abandon())
     peer_.out.failed_reads.push_back({ticket, why});
+  for (const auto& each : pair_reads_)
+    peer_.out.failed_reads.push_back({each.ticket, why});
   peer_.up_to_date_at = up_to_date_at(peer_.now);
   if (const auto at = confirmed_at(peer_.now))
     peer_.confirm(*at);
@@ -58,15 +60,30 @@ bool leader::has_disk_space_at_quorum() const {
 }
 
 std::optional<refusal> leader::read(const raft_event::read& request) {
-  if (reads_.size() >= peer_.options.limits.waiting_reads)
+  if (reads_.size() + pair_reads_.size() >= peer_.options.limits.waiting_reads)
     return refusal::busy;
   if (const auto found = followers_.find(request.for_follower); found != followers_.end()) {
     found->second.reads_until = peer_.now + peer_.options.times.heartbeat;
-    found->second.spare.writes = false;
+    has_needed_spare_ = std::exchange(found->second.spare.writes, false) || has_needed_spare_;
   }
-  reads_.add(request.ticket, peer_.now);
+  if (is_confirmed_by_pair(request))
+    pair_reads_.push_back({request.ticket, peer_.commit});
+  else
+    reads_.add(request.ticket, peer_.now);
   read_at_ = peer_.now;
   return std::nullopt;
+}
+
+// The follower and this leader were both in this term after the read began. If they are a quorum, no later term had a
+// leader then. See docs/decisions/0046-follower-reads.md.
+bool leader::is_confirmed_by_pair(const raft_event::read& request) const {
+  if (request.follower_term == term_number{} || !peer_.history.hears(request.for_follower))
+    return false;
+  const auto is_of_pair = [&](peer_id id) { return id == peer_.self || id == request.for_follower; };
+  return (request.follower_term == peer_.term() || TROUPE_MUTANT(any_term_confirms_read))
+      && (own_term_commit() || TROUPE_MUTANT(pair_reads_before_commit))
+      && (!are_members_changing() || TROUPE_MUTANT(pair_reads_during_change))
+      && (is_quorum(peer_.members(), is_of_pair) || TROUPE_MUTANT(any_pair_confirms_read));
 }
 
 // Under a lease, a round is opened only to renew it. So a lease ends when no reads come.
@@ -84,6 +101,9 @@ void leader::flush(instant lease_time) {
     reads_.confirm_all(TROUPE_MUTANT(lease_read_ignores_commit) ? log_index{} : peer_.commit,
                        peer_.out.confirmed_reads);
   }
+  peer_.out.confirmed_reads.insert(peer_.out.confirmed_reads.end(), pair_reads_.begin(), pair_reads_.end());
+  pair_reads_.clear();
+  has_update_ = std::exchange(has_needed_spare_, false) || has_update_;
 }
 
 // While members change, the voters who have promised may cease to be a quorum.
@@ -113,6 +133,10 @@ bool leader::is_current(peer_id id, term_number term, std::uint32_t incarnation)
   return is_of_this_term && found != followers_.end() && found->second.incarnation == incarnation;
 }
 
+// Returns whether a follower's reply counts. `lost` identifies a loss of entries that awaits its repair, or is 0.
+// For example, a follower has acknowledged index 90, and restarts with a log that damage has cut to 70.
+// Its first reply names a new loss. So `match` falls to 0, and a new replicator probes.
+// An older reply for 90 that arrives later has the old incarnation, and is dropped.
 bool leader::admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost) {
   if (!is_current(about.from, about.term, incarnation) || !peer_.history.hears(about.from)) {
     ++peer_.counters.stale_replies_dropped;

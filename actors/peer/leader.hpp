@@ -65,7 +65,9 @@ public:
   [[nodiscard]] log_index least_connected_match() const;
   [[nodiscard]] bool is_current(peer_id id, term_number term, std::uint32_t incarnation) const;
   [[nodiscard]] const leader_log& log() const { return log_; }
-  [[nodiscard]] bool wants_flush() const { return !peer_.disk.unwritten().empty() || reads_.has_fresh(); }
+  [[nodiscard]] bool wants_flush() const {
+    return !peer_.disk.unwritten().empty() || reads_.has_fresh() || !pair_reads_.empty();
+  }
   /// Returns whether the leader is giving up its role. It accepts no new commands then.
   [[nodiscard]] bool is_handing_over() const { return transfer_ || !peer_.members().is_voter(peer_.self); }
   /// Returns when the leader last reached a quorum; nothing until it has committed in its term.
@@ -90,6 +92,7 @@ private:
     return quorum_value(peer_.members(), [&](peer_id id) { return id == peer_.self ? own : followers_.at(id).*field; });
   }
   void confirm_reads();
+  [[nodiscard]] bool is_confirmed_by_pair(const raft_event::read& request) const;
   [[nodiscard]] bool may_lease() const;
   [[nodiscard]] bool is_connected(const follower_progress& one) const;
   [[nodiscard]] bool is_idle() const;
@@ -112,6 +115,8 @@ private:
   leader_log log_{peer_};
   time_keeper time_{peer_, log_};
   read_index reads_;
+  std::vector<confirmed_read> pair_reads_; ///< Followers' reads that need no round. The next `flush` reports them.
+  bool has_needed_spare_ = false; ///< A spare follower has begun to read. The next `flush` notifies its replicator.
   std::uint64_t acknowledged_round_ = 0; ///< The newest read round that a quorum has echoed.
   read_lease read_lease_{peer_.options.times.read_lease};
   instant looks_at_ = peer_.now + peer_.options.times.heartbeat;

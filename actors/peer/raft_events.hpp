@@ -38,6 +38,7 @@ struct check_time {};
 struct read {
   std::uint64_t ticket = 0;
   peer_id for_follower = nobody;
+  term_number follower_term = {}; ///< See `forwarded::index_request`.
 };
 /// Writes and sends the entries that have gathered, and opens one round for the reads.
 struct flush {

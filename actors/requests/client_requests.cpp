@@ -78,8 +78,10 @@ void client_requests::handle(client_batch batch) {
   batch.who.deadline = peer_.now + options_.client_deadline;
   if (batch.reads_locally() && batch.reads.what == read_policy::kind::stale) {
     peer_.emit(client_reply{batch.who}); // If this one has to wait, the next one may not have to.
-    if (const auto at = peer_.core.confirmed_at(peer_.now); at && peer_.now - *at <= batch.reads.max_age)
-      return peer_.emit(answer_queries{peer_.state.commit, batch.who, batch.block, peer_.log_time()});
+    if (const auto at = peer_.core.confirmed_at(peer_.now);
+        at && (peer_.now - *at <= batch.reads.max_age || TROUPE_MUTANT(stale_read_of_any_age)))
+      return peer_.emit(answer_queries{peer_.state.commit, batch.who, batch.block,
+                                       peer_.log_time() - batch.reads.max_age / std::chrono::microseconds{1}});
   }
   kept_.empty() && !awaits_earlier() && !is_delayed(batch) ? offer(std::move(batch)) : keep(std::move(batch));
 }
@@ -138,7 +140,7 @@ std::optional<refusal> client_requests::take_as_leader(client_batch batch) {
     return refusal::too_large;
   if (!reads_.empty() && read_bytes_ + batch.bytes() > options_.limits.waiting_read_bytes)
     return refusal::busy;
-  const raft_event::read read{++ticket_, batch.asks_for_index ? who.about.to : nobody};
+  const raft_event::read read{++ticket_, batch.asks_for_index ? who.about.to : nobody, batch.follower_term};
   const auto why = peer_.core.step(read, peer_.now).refused;
   if (!why)
     read_bytes_ += reads_.emplace(ticket_, std::move(batch)).first->second.bytes();
@@ -197,6 +199,7 @@ void client_requests::handle(const raft_output& out) {
   // A former leader still answers what it took, if it can.
   if (const leader_term present{peer_.state.leader, peer_.state.term()}; std::exchange(led_by_, present) != present) {
     retries_at_ = {};
+    index_took_.reset();
     forwarded_.note_leader(present, peer_.now + options_.times.election_timeout_max);
     lose_forwards([&](const auto& each) { return each.to != led_by_ && (!keeps_ || silent_.contains(each.to.first)); });
   }

@@ -115,6 +115,7 @@ private:
   instant retries_at_{};         ///< The present leader has refused something, and is offered nothing before.
   instant leader_reads_until_{}; ///< This node has lagged, so the leader answers its reads.
   instant looks_at_{};
+  std::optional<duration> index_took_; ///< How long the present leader's last read index took to come.
   std::uint64_t stale_replies_ = 0;
 };
 

@@ -13,8 +13,10 @@ void client_requests::forward_to_leader(client_batch batch) {
     return refuse(batch.who, refusal::busy);
   forwarded_batch next{std::move(batch), ++last_number_, {peer_.state.leader, peer_.state.term()}};
   // Reads that are under way together go one way: the leader's state may be ahead of this node's, or behind it.
-  const auto is_for_leader = [](const auto& each) { return each.reads_locally() && !each.index_asked_at; };
-  if (next.reads_locally() && peer_.now >= leader_reads_until_ && std::ranges::none_of(forwarded_, is_for_leader))
+  const auto is_for_leader = [](const auto& each) { return each.reads_locally() && !each.is_read_here; };
+  next.is_read_here =
+      next.reads_locally() && peer_.now >= leader_reads_until_ && std::ranges::none_of(forwarded_, is_for_leader);
+  if (next.is_read_here)
     next.index_asked_at = peer_.now;
   send(next);
   peer_.emit(client_reply{next.who});
@@ -24,21 +26,30 @@ void client_requests::forward_to_leader(client_batch batch) {
 
 void client_requests::send(const forwarded_batch& batch) {
   const envelope about{peer_.state.group, peer_.state.self, batch.to.first, {}};
-  if (batch.index_asked_at)
-    peer_.emit(make_forward(about, mirrored(batch.number, number_range::index_requests), forwarded::index_request{}));
-  else
-    peer_.emit(forward{about, batch.number, batch.what, batch.block});
+  if (!batch.is_read_here)
+    return peer_.emit(forward{about, batch.number, batch.what, batch.block});
+  // With its term, this node counts toward the read's quorum (docs/decisions/0046-follower-reads.md).
+  const auto& state = peer_.state;
+  const bool counts =
+      (state.can_vote() || TROUPE_MUTANT(damaged_follower_names_term)) && state.disk.is_durable(state.vote);
+  const forwarded::index_request request{counts ? state.term() : term_number{}};
+  peer_.emit(make_forward(about, mirrored(batch.number, number_range::index_requests), request));
 }
 
 std::optional<raft_event::committed> client_requests::handle(forward_reply reply) {
   std::optional<raft_event::committed> committed;
-  if (auto* asked = forwarded_.find(mirrored(reply.number, number_range::index_requests), 0);
-      asked != nullptr && asked->index_asked_at) {
+  auto* asked = forwarded_.find(mirrored(reply.number, number_range::index_requests), 0);
+  if (asked != nullptr && asked->index_asked_at && asked->to == led_by_) // A reply that comes too late counts, too.
+    index_took_ = std::min(peer_.now - *asked->index_asked_at, options_.times.election_timeout_max);
+  if (asked != nullptr && asked->index_asked_at && asked->is_read_here) {
     reply.number = asked->number;
     if (wire_reader in{reply.answers}; reply.refused == 0) {
       const log_position entry{term_number{in.take<std::uint64_t>()}, log_index{in.take<std::uint64_t>()}};
       committed = {entry, in.complete() ? *asked->index_asked_at : instant{}};
       asked->index = in.complete() ? std::optional{entry.index} : std::nullopt;
+      asked->index_came_at = peer_.now;
+      if (TROUPE_MUTANT(read_joins_earlier_request))
+        std::prev(forwarded_.end())->index = asked->index;
     }
   }
   committed ? answer_applied_reads() : take_answers(reply);
@@ -74,24 +85,29 @@ void client_requests::answer_applied_reads() {
   bool waits = false;
   const auto is_ready = [&](const forwarded_batch& each) {
     waits = waits
-        || (each.index_asked_at
+        || (each.is_read_here
             && (each.is_refused || !each.index || (*each.index > applied_ && !TROUPE_MUTANT(reads_before_apply))));
-    return each.index_asked_at && !waits;
+    return each.is_read_here && !waits;
   };
   for (auto& each : forwarded_.take_if(is_ready))
     peer_.emit(answer_queries{*each.index, std::move(each.who), std::move(each.block), peer_.log_time()});
 }
 
-// This node lags, or the leader is too old to name an index.
+// This node lags, a message is lost, or the leader is too old to name an index. Distance is none of these.
+// An index that needs a round may take twice as long as the last one.
 void client_requests::give_slow_reads_to_leader() {
-  const auto is_slow = [this](const auto& each) {
-    return peer_.now - each.index_asked_at.value_or(peer_.now) >= options_.times.heartbeat;
+  const auto reply_takes = index_took_ ? 2 * *index_took_ : options_.times.election_timeout_min;
+  const auto is_slow = [&](const forwarded_batch& each) {
+    const auto due = each.index ? each.index_came_at : each.index_asked_at.value_or(peer_.now) + reply_takes;
+    const bool is_ready = each.index && *each.index <= applied_; // It waits only for an earlier batch.
+    return each.is_read_here && !is_ready && peer_.now >= due + options_.times.heartbeat;
   };
   if (std::ranges::none_of(forwarded_, is_slow))
     return;
+  index_took_ = index_took_.value_or(duration::zero()); // A leader that never replies costs the long wait only once.
   leader_reads_until_ = peer_.now + options_.times.election_timeout_max;
   for (auto& each : forwarded_)
-    if (std::exchange(each.index_asked_at, std::nullopt) && !each.is_refused)
+    if (std::exchange(each.is_read_here, false) && !each.is_refused)
       send(each);
 }
 

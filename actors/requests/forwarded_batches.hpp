@@ -15,7 +15,8 @@ struct client_batch {
   operation what = operation::command;
   entry_block block = {};
   read_policy reads = {};
-  bool asks_for_index = false; ///< A follower wants only the read index.
+  bool asks_for_index = false;    ///< A follower wants only the read index.
+  term_number follower_term = {}; ///< See `forwarded::index_request`.
 
   [[nodiscard]] std::size_t bytes() const { return block.payload.size(); }
   [[nodiscard]] bool reads_locally() const {
@@ -33,8 +34,10 @@ struct forwarded_batch : client_batch {
   /// A later query was answered. The next leader may know more than that answer did, and time would seem to go back.
   bool is_overtaken = false;
   instant heard_until = instant::max();       ///< A former leader's answer is awaited no longer than this.
-  std::optional<instant> index_asked_at = {}; ///< The leader was asked only for the read index,
-  std::optional<log_index> index = {};        ///< and has named this one.
+  std::optional<instant> index_asked_at = {}; ///< When the leader was asked for the read index.
+  std::optional<log_index> index = {};        ///< The leader has named this one,
+  instant index_came_at = {};                 ///< at this time.
+  bool is_read_here = false;                  ///< This node answers the batch, once it has applied that index.
 
   /// Returns whether one client may have operations in both batches. It never has a command and a query under way,
   /// nor queries of two policies.

@@ -17,6 +17,7 @@
 #include <bitset>
 #include <cstdint>
 #include <limits>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -76,7 +77,7 @@ public:
   /// Submits a request's operation, and reserves its slot. `encode(std::string&)` appends the content to the batch.
   template <class Encode>
   admission submit(const client_request& request, const operation_plan& plan, const Encode& encode);
-  /// Reserves the slot of a pending command that submits no operation.
+  /// Reserves the slot of a pending or split command. No operation is submitted.
   void reserve(const client_request& request) { reserve(request, reply_queue::awaits::pending_command); }
   /// Submits a further entry for a slot. A query's slot awaits that entry from now on.
   void resubmit(std::uint64_t sequence, std::string_view entry);
@@ -87,8 +88,9 @@ public:
   }
   /// Submits one of several operations of a pending command that has reserved the slot `sequence`.
   void submit_part(std::uint64_t sequence, store_id store, operation way, std::string_view content,
-                   const read_policy& policy = {}) {
-    submissions_.add(store, way, {client_.who.id, sequence}, content, policy);
+                   const read_policy& policy = {}, std::size_t answer_bytes = 0) {
+    submissions_.add(store, way, {client_.who.id, sequence}, content.size(), answer_bytes, policy,
+                     [content](std::string& out) { out += content; });
   }
   /// Returns who may answer the client's reads. A shard's follower may be behind the invalidations of its leader.
   [[nodiscard]] read_policy reads() const {
@@ -98,6 +100,17 @@ public:
   void submit_unanswered(std::string_view entry) { submissions_.add(store_, operation::command, {}, entry); }
   /// Returns whether the node has room for an operation of `bytes`. If not, the client gets the error.
   [[nodiscard]] bool admit(std::size_t bytes);
+
+  // The parts of `split_commands`. Later commands keep their order with each of them.
+  /// Returns whether the order of requests lets a read or a write go to any shards now.
+  [[nodiscard]] bool may_split(bool is_read) const;
+  /// Returns the way that the part has gone; nothing if earlier operations have to end first.
+  [[nodiscard]] std::optional<operation> submit_split(std::uint64_t sequence, store_id shard,
+                                                      const operation_plan& plan, std::string_view content);
+  /// Sends a part's query through the log after all.
+  void resubmit_split(std::uint64_t sequence, store_id shard, std::size_t values, std::string_view entry);
+  /// Called when a part has ended with an answer of `bytes`.
+  void end_split(operation way, std::size_t values, std::size_t bytes);
 
   /// Gives a slot its reply, and sends all replies that are then in order.
   void complete(std::uint64_t sequence, std::string_view reply, reply_queue::shared_parts shared = {});
@@ -113,6 +126,7 @@ public:
   [[nodiscard]] bool is_idle() const { return replies_.empty(); }
   /// Returns whether an earlier read has gone through the log after all, so that the open queries must follow it.
   [[nodiscard]] bool repeats_queries() const { return repeats_queries_; }
+  [[nodiscard]] bool has_entries() const { return entries_ > 0; }
   [[nodiscard]] bool has_operations() const { return queries_ + entries_ > 0; }
   /// Returns whether this client has operations under way, and those of all clients take `bytes` or more.
   [[nodiscard]] bool fills_window(std::size_t bytes) const {
@@ -131,6 +145,20 @@ private:
   [[nodiscard]] bool awaits_repeatable(store_id store) const {
     return store != root_store && repeatable_[store] && !TROUPE_MUTANT(command_overtakes_repeatable);
   }
+  [[nodiscard]] bool awaits_earlier(store_id store, bool is_read) const {
+    return (!is_read && queries_ > 0) || repeats_queries_ || !may_overlap(store) || awaits_repeatable(store);
+  }
+  [[nodiscard]] operation way_of(const operation_plan& plan) const {
+    return plan.is_read && entries_ == 0 ? operation::query : operation::command;
+  }
+  void note_submitted(store_id store, operation way, std::size_t values) {
+    last_store_ = store;
+    flow_.requested(values);
+    ++(way == operation::query ? queries_ : entries_);
+  }
+  void note_logged();
+  void note_ended(operation way);
+  void note_values(std::size_t values, std::size_t bytes);
   void close_if_cut_off(std::string_view error);
   void track(const client_request& request, bool is_query, std::string& content, std::size_t from);
   void sign(std::string& content, std::size_t from, std::uint64_t number) const;
@@ -142,8 +170,8 @@ private:
   reply_queue replies_;
   flow_control flow_;
   command_timer timer_;
-  std::size_t queries_ = 0; ///< Slots that await a query.
-  std::size_t entries_ = 0; ///< Slots that await an entry.
+  std::size_t queries_ = 0; ///< Slots and split parts that await a query.
+  std::size_t entries_ = 0; ///< Those that await an entry.
   store_id store_ = root_store;
   store_id last_store_ = root_store;    ///< That of the last slot with an operation.
   std::bitset<shard_count> repeatable_; ///< The shards whose last slot awaits a repeatable read.
@@ -153,13 +181,12 @@ private:
 template <class Encode>
 admission pipeline::submit(const client_request& request, const operation_plan& plan, const Encode& encode) {
   using awaits = reply_queue::awaits;
-  if ((!plan.is_read && queries_ > 0) || repeats_queries_ || !flow_.may_request(plan.values) || !may_overlap(store_)
-      || awaits_repeatable(store_))
+  if (awaits_earlier(store_, plan.is_read) || !flow_.may_request(plan.values))
     return admission::postponed;
   const auto bytes = plan.bytes + (plan.is_slow_read ? 1 : 0) + (client_.caching ? commands::author_bytes : 0);
   if (!admit(bytes))
     return admission::refused;
-  const auto way = plan.is_read && entries_ == 0 ? operation::query : operation::command;
+  const auto way = way_of(plan);
   // Release 0.1 does not know the request for a read index alone.
   const bool may_be_local =
       way == operation::query && !plan.needs_leader && has_feature(node_.level, feature::follower_reads);
@@ -182,9 +209,8 @@ admission pipeline::submit(const client_request& request, const operation_plan& 
   if (is_repeatable) [[unlikely]]
     repeatable_.set(store_);
   slot.values = static_cast<std::uint32_t>(plan.values);
-  slot.store = last_store_ = store_;
-  flow_.requested(plan.values);
-  ++(way == operation::query ? queries_ : entries_);
+  slot.store = store_;
+  note_submitted(store_, way, plan.values);
   return admission::submitted;
 }
 

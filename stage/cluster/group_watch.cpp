@@ -9,7 +9,9 @@ namespace troupe {
 
 group_watch::group_watch(stage_world& world, group_id id, const membership& founders)
     : world_{world}, id_{id}, founders_{founders}, checker_{world.runtime().judge(), founders},
-      windows_{world.runtime().judge(), world.knobs().peers.limits} {
+      pair_reads_{checker_, world.knobs().peers.times.read_lease > duration::zero()}, windows_{
+                                                                                          world.runtime().judge(),
+                                                                                          world.knobs().peers.limits} {
   const auto& knobs = world.knobs();
   checker_.bound_uncommitted(
       std::max(knobs.peers.limits.uncommitted_bytes, knobs.most_in_a_batch * (knobs.value_bytes + 100)));
@@ -106,6 +108,8 @@ void group_watch::leaves(const peer_message& message) {
 void group_watch::is_sent(const peer_message& message) {
   auto& runtime = world_.runtime();
   observe(message);
+  if (const auto broken = pair_reads_.leaves(message))
+    runtime.judge().fail(*broken);
   if (const auto broken = leases_.leaves(message, runtime.now()))
     runtime.judge().fail(*broken);
   if (const auto* append = std::get_if<append_entries>(&message)) {
@@ -124,6 +128,7 @@ void group_watch::arrives(std::uint64_t number, const peer_message& message) {
   const auto now = world_.runtime().now();
   auto& marks = world_.marks();
   leases_.arrives(message, now);
+  pair_reads_.arrives(message);
   if (!world_.is_alive(from))
     marks.hit(sometimes::message_after_its_sender_died);
   if (const auto* append = std::get_if<append_entries>(&message)) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "stage/checkers/lease_checker.hpp"
+#include "stage/checkers/pair_read_checker.hpp"
 #include "stage/checkers/request_windows.hpp"
 #include "stage/checkers/safety_checker.hpp"
 #include "troupe/state_machine.hpp"
@@ -82,6 +83,7 @@ private:
   membership founders_;
   safety_checker checker_;
   lease_checker leases_;
+  pair_read_checker pair_reads_;
   request_windows windows_;
   std::map<peer_id, const durable_model*> disks_;
   std::map<peer_id, replica> replicas_;

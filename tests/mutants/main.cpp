@@ -14,6 +14,7 @@
 #include "tests/library/leases.hpp"
 #include "tests/mutants/ended_session.hpp"
 #include "tests/mutants/known_seeds.hpp"
+#include "tests/mutants/reordered_queries.hpp"
 #include "tests/mutants/unawaited_replica.hpp"
 
 #include <algorithm>
@@ -153,6 +154,12 @@ std::string scenario_for(mutant awake) {
   case mutant::P16: return "stage/lessons/14-forgotten-log.scenario";
   case mutant::S2: return "tests/mutants/snapshot-within-the-log.scenario";
   case mutant::Q4: return "tests/mutants/late-refusal.scenario";
+  case mutant::Q9: return "stage/scenarios/follower-read-late-reply.scenario";
+  case mutant::Q10: return "stage/scenarios/follower-read-damaged-log.scenario";
+  case mutant::Q11: return "stage/scenarios/follower-read-old-term.scenario";
+  case mutant::Q12: return "stage/scenarios/follower-read-changing-members.scenario";
+  case mutant::Q13: return "stage/scenarios/follower-read-five-voters.scenario";
+  case mutant::Q14: return "stage/scenarios/follower-read-new-leader.scenario";
   case mutant::M1: return "stage/scenarios/change-in-a-new-term.scenario";
   case mutant::K1:
   case mutant::K2:
@@ -177,6 +184,11 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     result.violation = meant == mutant::C4 ? play_ended_sessions(seed) : play_unawaited_replica(seed);
     return result;
   }
+  if (meant == mutant::H35 || meant == mutant::H36) {
+    run_result result;
+    result.violation = sharding::reordered_queries{seed}.play();
+    return result;
+  }
   if (meant >= mutant::H30 && meant <= mutant::H34)
     return play_repair(seed);
   if (needs_healing(meant))
@@ -190,7 +202,7 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     options.lasts = std::chrono::seconds{24}; // Chance hardly ever cuts one link for long, and nothing else.
     return play(seed, with_plan(plan_run(seed, options), "tests/mutants/cut-link.plan"), make_lab_workload);
   }
-  if (meant >= mutant::G1 && meant <= mutant::G8)
+  if (meant >= mutant::G1 && meant <= mutant::G11)
     return library::play_leases(seed);
   if (meant >= mutant::W1 && meant <= mutant::W8)
     return library::play_jobs(seed);
@@ -218,9 +230,10 @@ bool share_runs(mutant one, mutant other) {
                       needs_shards(of),
                       needs_lab(of),
                       needs_healing(of),
-                      of >= mutant::G1 && of <= mutant::G8,
+                      of >= mutant::G1 && of <= mutant::G11,
                       of >= mutant::W1 && of <= mutant::W8,
                       of >= mutant::H30 && of <= mutant::H34,
+                      of == mutant::H35 || of == mutant::H36,
                       of == mutant::N24,
                       of == mutant::C4 || of == mutant::H17 || of == mutant::R12 || of == mutant::H20 || of == mutant::T2 ? of
                                                                                                      : mutant::none};

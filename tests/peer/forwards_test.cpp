@@ -64,7 +64,13 @@ TEST_CASE("Each meaning of a forward has the form that released nodes send") {
 
   const auto index = of(about, operation::query, entry_kind::no_op);
   check_same(make_forward(about, 7, forwarded::index_request{}), index);
-  CHECK(std::holds_alternative<forwarded::index_request>(meaning_of(index)));
+  CHECK(std::get<forwarded::index_request>(meaning_of(index)).term == term_number{});
+  // Older releases go by the operation and the kind alone. A content of another length names no term.
+  const auto with_term = of(about, operation::query, entry_kind::no_op, {"\5\0\0\0\0\0\0\0", 8});
+  check_same(make_forward(about, 7, forwarded::index_request{term_number{5}}), with_term);
+  CHECK(std::get<forwarded::index_request>(meaning_of(with_term)).term == term_number{5});
+  const auto longer = of(about, operation::query, entry_kind::no_op, "123456789");
+  CHECK(std::get<forwarded::index_request>(meaning_of(longer)).term == term_number{});
 
   const auto status =
       of({group_id{0xffffffff}, about.from, about.to, {}}, operation::command, entry_kind::command, "f");
