@@ -4,7 +4,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <cstdlib>
 #include <functional>
 #include <new>
 #include <utility>
@@ -61,9 +60,11 @@ public:
       free();
   }
 
-  /// Counts freed blocks, and their bytes, against the slice.
-  static void spend(std::size_t blocks, std::size_t bytes = 0) {
+  /// Counts freed blocks, and their bytes, against the slice. Returns whether these have ended it.
+  static bool spend(std::size_t blocks, std::size_t bytes = 0) {
+    const bool had_work_left = work_left_ > 0;
     work_left_ -= static_cast<std::int64_t>(blocks + bytes / bytes_per_work);
+    return had_work_left && work_left_ <= 0;
   }
 
   /// Returns whether `drop` may queue anything on this thread.
@@ -86,9 +87,6 @@ public:
       parts_.pop_back();
       free();
     }
-    // glibc merges all freed small blocks at the next large request. This one keeps that work within the slice.
-    void* volatile large = std::malloc(4096);
-    std::free(large);
   }
 
   void free_all() {

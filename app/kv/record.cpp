@@ -70,6 +70,14 @@ void free_in_slices(void* block, std::size_t bytes) {
   });
 }
 
+/// glibc merges all freed small blocks of an arena at its next large request, which could take a second.
+/// So each slice makes such a request. Only `realloc` reaches the arena of the thread that has made the block.
+void free_and_merge(void* block) {
+  void* const grown = std::realloc(block, std::size_t{64} << 10);
+  void* volatile last = grown != nullptr ? grown : block; // No compiler may skip the request.
+  std::free(last);
+}
+
 } // namespace
 
 void release(record_block* block) {
@@ -83,7 +91,8 @@ void release(record_block* block) {
   block->~record_block();
   if (is_slow && drop_queue::is_slicing()) [[unlikely]]
     return free_in_slices(block, bytes);
-  drop_queue::spend(1, bytes);
+  if (drop_queue::spend(1, bytes) && bytes <= small_string_bytes) [[unlikely]]
+    return free_and_merge(block);
   std::free(block);
 }
 

@@ -1,4 +1,5 @@
 // The shares of the memory limit for clients, slow reads at shards, and memory that goes back to the system.
+#include "app/admin/metrics.hpp"
 #include "app/health/status.hpp"
 #include "app/node/heap_trimmer.hpp"
 #include "tests/app/fake_gateway.hpp"
@@ -142,6 +143,20 @@ TEST_CASE("Trimming follows a fall of the needed memory, goes on for minutes, an
   while (const auto next = trims.end_round({}, now))
     now = *next;
   CHECK(now > start + 2min);
+}
+
+TEST_CASE("Used memory follows the node's own counts, and not the heap") {
+  fake_gateway house;
+  auto& node = house.core.node();
+  node_status status{};
+  const auto used = [&] { return metric_source{status, node}.memory().used; };
+  const auto idle = used();
+  const std::string uncounted(mebibyte, 'x');
+  node.stores.live_bytes = status.holders.keys = 100;
+  status.holders.output = 20;
+  node.log_window_bytes = 3;
+  CHECK(used() == idle + 123);
+  CHECK(uncounted.back() == 'x');
 }
 
 TEST_CASE("A round of trimming ends, and returns all that it has borrowed") {

@@ -92,9 +92,10 @@ TEST_CASE_FIXTURE(store_applier, "Dropped data are freed before new data need th
   }
   SUBCASE("writers are faster than the slices") {
     apply({"FLUSHALL"});
-    apply(string_of("a", drop_pace::spare_bytes / 2));
-    REQUIRE(has_yielded);
-    apply(string_of("b", drop_pace::spare_bytes / 2));
+    for (const auto* key : {"a", "b", "c", "d"}) {
+      REQUIRE(has_yielded);
+      apply(string_of(key, drop_pace::spare_bytes / 4));
+    }
   }
   CHECK(finish() == 0);
 }

@@ -1,5 +1,7 @@
 // A store frees its keys before a received snapshot is built, and nothing sees it in between.
+#include "app/store/shard_store.hpp"
 #include "tests/app/store_applier.hpp"
+#include "tests/shards/plain_group.hpp"
 
 namespace troupe::received_snapshot_tests {
 
@@ -66,6 +68,23 @@ TEST_CASE_FIXTURE(lagging_store, "A received snapshot that a newer one replaces 
   CHECK((std::get<state_view_taken>(skipped->to_peer.at(0)).view == nullptr));
   step(state_built{.state = store->build(*view_of(saved)), .trouble = {}});
   CHECK(counter->counts == std::vector<std::uint64_t>{20'000});
+}
+
+TEST_CASE("A received snapshot of a data group finds its shards emptied, and their pages returned") {
+  static int returns = 0;
+  const auto factory = kv::make_shard_factory({.return_free_pages = [] { ++returns; }});
+  sharding::plain::group group{std::make_shared<sharding::host>(sharding::host::parts{1, {factory}, peer_id{1}, 1})};
+  group.step(sharding::operation_kind::activate, {.move = 1, .epoch = 1});
+  group.write(testing::store_applier::call_of({"SETRANGE", "k", "9000000", "x"}));
+  const auto hash = group.machine->state_hash();
+  const auto saved = read_all(*group.machine->save());
+  view_guard views;
+  for (int steps = 0; views.clear_for_snapshot(*group.machine); ++steps)
+    REQUIRE(steps < 10);
+  CHECK(group.machine->measure_state().keys == 0);
+  CHECK(returns == 1);
+  group.machine->load(*view_of(saved));
+  CHECK(group.machine->state_hash() == hash);
 }
 
 } // namespace troupe::received_snapshot_tests
