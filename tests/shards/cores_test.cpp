@@ -274,9 +274,9 @@ TEST_CASE("A slow query gets the answer of its first copy, and no other copy's a
   const routed_operation query{origin::caller, operation::query, {}, {}, {}, 0, {}, start + 5s};
   queries.add(query);
   REQUIRE(queries.next_batch(1, start));
-  queries.add(query);
   queries.tick(ends, true, start + 1s);
   CHECK_FALSE(queries.next_batch(2, start + 1s));
+  queries.add(query);
   queries.go_back();
   REQUIRE(queries.next_batch(2, start + 1s).value().count == 2);
   queries.receive(1, 0, answers("a"), ends, start + 2s);

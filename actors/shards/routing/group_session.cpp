@@ -1,5 +1,7 @@
 #include "actors/shards/routing/group_session.hpp"
 
+#include "messages/mutant_names.hpp"
+
 #include <algorithm>
 
 namespace troupe::sharding {
@@ -8,7 +10,9 @@ namespace {
 
 /// From this size on, the operations cost more than their batch's messages and sync.
 constexpr std::size_t worthwhile_batch_bytes = std::size_t{128} << 10;
-constexpr std::ptrdiff_t most_batches_under_way = 4;
+constexpr std::size_t most_batches_under_way = 4;
+/// A gateway submits a small batch every 2 ms at most. So these cover a round trip of 250 ms.
+constexpr std::size_t most_small_batches = 128;
 constexpr std::size_t most_batch_operations = 4096;
 
 } // namespace
@@ -16,17 +20,30 @@ constexpr std::size_t most_batch_operations = 4096;
 void group_session::add(routed_operation next) {
   bytes_ += next.cost_bytes();
   unsent_bytes_ += next.cost_bytes();
+  answer_bytes_ += next.answer_bytes;
   next.deadline -= postponed_;
   open_.push_back(std::move(next));
 }
 
-// A small batch waits for the one before it. Queries always do, so that none sees an older state than an earlier one.
+bool group_session::fits_one_batch() const {
+  return open_.size() <= most_batch_operations && bytes_ <= limits_.batch_bytes
+      && answer_bytes_ + open_.size() * usual_answer_bytes_ <= limits_.batch_answer_bytes;
+}
+
+// Small batches share the limits of one batch, so they need no more memory at the leader. Only commands go beyond that.
 bool group_session::may_send() const {
   if (unsent_bytes_ == 0 || first_unsent_ == first_)
     return unsent_bytes_ != 0;
-  const auto is_under_way = [](const auto& each) { return !each.second.is_withdrawn; };
-  return what_ == operation::command && !lacks_leader_ && unsent_bytes_ >= worthwhile_batch_bytes
-      && std::ranges::count_if(batches_, is_under_way) < most_batches_under_way;
+  if (lacks_leader_)
+    return false;
+  std::size_t small = 0;
+  std::size_t large = 0;
+  for (const auto& [number, batch] : batches_)
+    (batch.is_small ? small : large) += batch.is_withdrawn ? 0 : 1;
+  if (fits_one_batch() && !is_resending())
+    return small < most_small_batches;
+  return what_ == operation::command && unsent_bytes_ >= worthwhile_batch_bytes
+      && large + (small > 0 ? 1 : 0) < most_batches_under_way;
 }
 
 std::optional<entry_block> group_session::next_batch(std::uint64_t number, instant now) {
@@ -59,7 +76,7 @@ std::optional<entry_block> group_session::next_batch(std::uint64_t number, insta
     unsent_bytes_ -= next->cost_bytes();
     ++by.number;
   }
-  batches_[number] = {first_unsent_, by.number};
+  batches_[number] = {.first = first_unsent_, .end = by.number, .is_small = fits_one_batch()};
   first_unsent_ = by.number;
   return block.take();
 }
@@ -69,6 +86,7 @@ routed_operation group_session::pop() {
   open_.pop_front();
   done.deadline += postponed_;
   bytes_ -= done.cost_bytes();
+  answer_bytes_ -= done.answer_bytes;
   if (first_unsent_ == first_++) {
     unsent_bytes_ -= done.cost_bytes();
     ++first_unsent_;
@@ -93,8 +111,8 @@ void group_session::receive(std::uint64_t number, std::uint32_t offset, const an
   lacks_leader_ = false;
   const auto& sent = batches_.at(number);
   auto at = sent.first + offset;
-  if (what_ == operation::query && (sent.is_withdrawn || batches_.size() > 1) && at <= first_
-      && first_ < at + answers.count())
+  if (what_ == operation::query && is_resending() && at <= first_ && first_ < at + answers.count()
+      && !TROUPE_MUTANT(mixes_query_copies))
     keep_only(number);
   const auto batch = sent;
   // The group keeps a batch's answers, and no sender can foresee those of a script.
@@ -131,6 +149,11 @@ void group_session::receive(std::uint64_t number, std::uint32_t offset, refusal 
   if (batch.is_withdrawn)
     return;
   lacks_leader_ = why == refusal::no_leader;
+  if (what_ == operation::query && why == refusal::uncertain && first_ == batch.first + offset && first_ < batch.end) {
+    give_up_front(why, to); // It has thrown. Those behind it go again at once.
+    go_back();
+    return forget_ended_batches();
+  }
   while (first_ >= batch.first + offset && first_ < batch.end && open_.front().copies.is_final(why))
     give_up_front(why, to);
   go_back();
@@ -141,6 +164,7 @@ void group_session::receive(std::uint64_t number, std::uint32_t offset, refusal 
 void group_session::go_back() {
   for (auto& [number, batch] : batches_)
     batch.is_withdrawn = true;
+  resent_end_ = std::max(resent_end_, first_unsent_);
   first_unsent_ = first_;
   unsent_bytes_ = bytes_;
   retry_.resume();

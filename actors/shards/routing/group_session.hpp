@@ -20,6 +20,9 @@ struct group_session_limits {
 /// After any loss it goes back to the oldest one. The group's `reply_table` skips the commands that have run.
 /// While it finds no leader, it tries one small batch at a time. Each try copies its operations.
 /// A repeated query would run again, so silence alone does not count as its loss: see `leader_probe`.
+///
+/// No query sees an older state than an earlier one. One leader runs batches in their order: see `late_queries`.
+/// Copies of a query have no order. So while any are open, batches go singly, and an answer discards all other batches.
 class group_session {
 public:
   using shared_parts = std::span<const answer_list::shared_part>;
@@ -68,9 +71,12 @@ private:
     std::uint64_t first = 0;
     std::uint64_t end = 0;
     bool is_withdrawn = false; ///< `go_back` was called after this batch was sent.
+    bool is_small = false;     ///< When it was sent, all open operations would have fitted into one batch.
   };
 
   [[nodiscard]] bool has_resend_timer() const { return what_ == operation::command && first_unsent_ != first_; }
+  [[nodiscard]] bool is_resending() const { return first_ < resent_end_; }
+  [[nodiscard]] bool fits_one_batch() const;
   [[nodiscard]] bool may_send() const;
   void keep_only(std::uint64_t number);
   [[nodiscard]] routed_operation pop();
@@ -84,8 +90,10 @@ private:
   duration postponed_{};
   std::uint64_t first_ = 1;        ///< The number of the first open operation.
   std::uint64_t first_unsent_ = 1; ///< `go_back` resets it.
+  std::uint64_t resent_end_ = 1;   ///< No withdrawn batch has an operation from this number on.
   std::size_t bytes_ = 0;
   std::size_t unsent_bytes_ = 0;
+  std::size_t answer_bytes_ = 0; ///< What the submitters expect of all open operations.
   std::map<std::uint64_t, sent_batch> batches_;
   std::size_t usual_answer_bytes_ = 0; ///< Of the last commands. It rises at once, and falls by halves.
   bool lacks_leader_ = false;          ///< A batch has found no leader, and no answer has come since.
