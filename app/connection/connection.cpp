@@ -80,6 +80,8 @@ void connection::receive(std::string_view bytes) {
 
 void connection::resume() {
   const auto before = state_.requests.replies().next_sequence();
+  if (state_.splits.has_unsent_parts()) [[unlikely]]
+    state_.splits.submit_parts();
   run_commands();
   parser_.settle();
   if (state_.requests.replies().next_sequence() != before && state_.requests.has_operations())
@@ -132,7 +134,7 @@ void connection::run_commands() {
       break;
     if (found == parser::outcome::broken)
       return dismiss("ERR " + std::string{parser_.error()});
-    const bool is_consumed = !pending_ && run_command(parser_.arguments());
+    const bool is_consumed = !pending_ && !state_.splits.has_unsent_parts() && run_command(parser_.arguments());
     slice.spend(time_slice::least_work + parser_.command_size());
     if (!is_consumed)
       break;
@@ -237,6 +239,8 @@ void connection::use_outcome(const operation_outcome& ended) {
     return; // FUNCTION STATS has replied without its query.
   if (ended.refused) [[unlikely]]
     return receive_refusal(ended);
+  if (state_.splits.owns(ended.tag.sequence)) [[unlikely]]
+    return state_.splits.receive(ended, with_shared_parts(ended));
   if (state_.requests.repeats_queries() && repeat_query(ended)) [[unlikely]]
     return;
   const auto sequence = ended.tag.sequence;
@@ -273,6 +277,8 @@ void connection::receive_refusal(const operation_outcome& ended) {
   const auto reply = error_reply(text);
   if (is_for_pending(sequence))
     step_pending(pending_command::answered{reply, why, ended.store});
+  else if (state_.splits.owns(sequence))
+    state_.splits.receive(ended, reply);
   else
     state_.requests.complete(sequence, reply);
 }

@@ -6,6 +6,7 @@
 #include "app/connection/entry_encoder.hpp"
 #include "app/connection/pending_command.hpp"
 #include "app/connection/pipeline.hpp"
+#include "app/connection/split_commands.hpp"
 #include "app/connection/transaction.hpp"
 #include "app/connection/upload.hpp"
 
@@ -54,7 +55,7 @@ struct connection_state {
     client.usage.queued_commands = multi.is_open() ? std::optional{multi.queued().size()} : std::nullopt;
     client.usage.queued_bytes = multi.bytes();
     client.usage.remembered_bytes = multi.memory_bytes() + pending_bytes + client.subscribed.bytes() + unconfirmed_bytes
-        + (client.caching ? client.caching->bytes() : 0);
+        + splits.bytes() + (client.caching ? client.caching->bytes() : 0);
   }
 
   /// Forgets the watched keys, and releases them at their store. If that entry is lost, they lapse there.
@@ -70,6 +71,7 @@ struct connection_state {
   client_state client;
   client_actions actions;
   pipeline requests;
+  split_commands splits{requests};
   entry_encoder encoder;
   transaction multi;
   prepared_state prepared;

@@ -82,9 +82,52 @@ void pipeline::resubmit(std::uint64_t sequence, std::string_view entry) {
   if (slot.what != reply_queue::awaits::query)
     return;
   slot.what = reply_queue::awaits::logged_read;
+  note_logged();
+}
+
+void pipeline::note_logged() {
   --queries_;
   ++entries_;
   repeats_queries_ = queries_ > 0 && !TROUPE_MUTANT(reads_overtake_logged_read);
+}
+
+void pipeline::note_ended(operation way) {
+  --(way == operation::query ? queries_ : entries_);
+  if (repeats_queries_) [[unlikely]]
+    repeats_queries_ = queries_ > 0;
+}
+
+void pipeline::note_values(std::size_t values, std::size_t bytes) {
+  flow_.received(values, bytes / values);
+  submissions_.learn_value_bytes(bytes / values);
+}
+
+// A split read's keys are tracked when it is submitted. An earlier write of the client would end that tracking.
+bool pipeline::may_split(bool is_read) const {
+  constexpr store_id any_shard = 0;
+  return repeatable_.none() && !awaits_earlier(any_shard, is_read) && !(client_.caching && is_read && entries_ > 0);
+}
+
+std::optional<operation> pipeline::submit_split(std::uint64_t sequence, store_id shard, const operation_plan& plan,
+                                                std::string_view content) {
+  if (awaits_earlier(shard, plan.is_read))
+    return std::nullopt;
+  const auto way = way_of(plan);
+  submit_part(sequence, shard, way, content, way == operation::query && !plan.needs_leader ? reads() : read_policy{},
+              plan.values * flow_.value_bytes());
+  note_submitted(shard, way, plan.values);
+  return way;
+}
+
+void pipeline::resubmit_split(std::uint64_t sequence, store_id shard, std::size_t values, std::string_view entry) {
+  submit_part(sequence, shard, operation::command, entry, {}, values * flow_.value_bytes());
+  note_logged();
+}
+
+void pipeline::end_split(operation way, std::size_t values, std::size_t bytes) {
+  note_ended(way);
+  if (values > 0)
+    note_values(values, bytes);
 }
 
 void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_queue::shared_parts shared) {
@@ -92,17 +135,14 @@ void pipeline::complete(std::uint64_t sequence, std::string_view reply, reply_qu
   const auto& slot = replies_.at(sequence);
   TROUPE_ASSERT(slot.what != awaits::nothing, "a request gets one reply");
   if (slot.what != awaits::pending_command)
-    --(slot.what == awaits::query ? queries_ : entries_);
+    note_ended(slot.what == awaits::query ? operation::query : operation::command);
   if (slot.is_slow_read && slot.store != root_store) [[unlikely]]
     repeatable_.reset(slot.store);
-  if (repeats_queries_) [[unlikely]]
-    repeats_queries_ = queries_ > 0;
   if (slot.values > 0) {
     auto bytes = reply.size();
     for (const auto& each : shared)
       bytes += each.bytes.size();
-    flow_.received(slot.values, bytes / slot.values);
-    submissions_.learn_value_bytes(bytes / slot.values);
+    note_values(slot.values, bytes);
   }
   timer_.finish(slot.mark, reply);
   if (reply.starts_with('-')) [[unlikely]]

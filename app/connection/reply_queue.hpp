@@ -72,6 +72,10 @@ public:
   /// Sends a message of a channel, behind earlier messages and the writes among the first `slots` slots.
   void send_message(std::string_view type, std::string_view head, const shared_bytes& body, std::size_t slots);
 
+  /// Counts the parts of an unfinished reply among the `held_bytes`, until they are removed.
+  void add_held_bytes(std::size_t bytes) { held_bytes_ += bytes; }
+  void remove_held_bytes(std::size_t bytes) { held_bytes_ -= bytes; }
+
   /// Frees the unsent replies, and drops all further ones. The connection is about to be closed.
   void drop_output() {
     output_ = {};

@@ -237,7 +237,7 @@ std::optional<dispatch_result> route(const connection_call& c) {
     if (c.row.name == "exec" && (c.wrapper == nullptr || multi.slot() || !multi.is_open() || multi.is_aborted()))
       return route_transaction(c);
     if (place.what == command_place::refused && may_be_split(c))
-      return split_by_shard(c);
+      return connection.splits.begin(c);
     if (place.what == command_place::refused) {
       c.note_refusal();
       return reject_place(c, place.error);

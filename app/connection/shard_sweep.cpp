@@ -1,13 +1,14 @@
 #include "app/connection/shard_sweep.hpp"
 
-#include "app/connection/level_commands.hpp"
+#include "app/connection/number_line.hpp"
 #include "app/kv/cursor.hpp"
 #include "app/protocol/reply.hpp"
-#include "app/protocol/reply_parts.hpp"
 #include "messages/features.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <deque>
+#include <map>
 #include <random>
 
 namespace troupe::resp {
@@ -19,16 +20,11 @@ constexpr auto partly_flushed = "UNCERTAIN some shards may be flushed, and other
 /// A cursor has 8 bits for its shard, and the top bits of a key's hash below: a prefix, or these in release 0.3.
 constexpr int long_cursor_hash_bits = 56;
 
-/// Removes a line such as `*3` or `:7` from the front of `reply`, and returns its number.
-std::uint64_t take_number_line(std::string_view& reply) {
-  std::uint64_t number = 0;
-  const auto end = reply.find("\r\n");
-  std::from_chars(reply.data() + (reply.front() >= '0' && reply.front() <= '9' ? 0 : 1), reply.data() + end, number);
-  reply.remove_prefix(end + 2);
-  return number;
-}
+/// Each short answer lets a sweep ask so many more shards at once. So their number grows fourfold with each round.
+constexpr std::size_t sweep_growth = 3;
 
-/// Sends a command to shards, some at a time, until they are through or the reply is whole.
+/// Sends a command to shards until they are through or the reply is whole. It begins with `at_once` of them.
+/// It asks more at a time while their answers, judged by the largest so far, fit into `output_pause_bytes`.
 class shard_sweep : public pending_command {
 public:
   shard_sweep(const connection_call& c, std::deque<std::uint16_t> shards, std::size_t at_once)
@@ -38,11 +34,12 @@ public:
                                                                                : read_policy{}} {}
 
   void submit_next(connection_state& connection) {
-    for (; !left_.empty() && under_way_ < at_once_; left_.pop_front(), ++under_way_) {
+    const std::vector<std::string_view> words{arguments_.begin(), arguments_.end()};
+    for (; !left_.empty() && may_ask(connection.limits); left_.pop_front(), ++under_way_) {
       std::string content;
-      connection.encoder.append_call(content, row_, words_for(left_.front()));
+      connection.encoder.append_call(content, row_, words);
       connection.requests.submit_part(sequence_, left_.front(), row_.is_write() ? operation::command : operation::query,
-                                      content, row_.is_write() ? read_policy{} : reads_);
+                                      content, row_.is_write() ? read_policy{} : reads_, largest_answer_);
     }
   }
 
@@ -51,23 +48,20 @@ public:
     if (answer == nullptr)
       return {};
     if (const auto entry = commands::query_for_log(answer->reply)) {
-      connection.requests.submit_part(sequence_, answer->store, operation::command, *entry);
+      connection.requests.submit_part(sequence_, answer->store, operation::command, *entry, {}, largest_answer_);
       return {};
     }
     --under_way_;
-    may_have_written_ = may_have_written_
-        || (row_.is_write() && (!answer->reply.starts_with('-') || answer->refused == refusal::uncertain));
-    if (answer->refused && row_.name.starts_with("flush"))
-      fail(error_reply(partly_flushed));
-    else if (answer->reply.starts_with('-'))
-      fail(std::string{answer->reply});
-    else if (error_.empty())
-      add(answer->store, answer->reply);
+    ++answers_;
+    largest_answer_ = std::max(largest_answer_, answer->reply.size());
+    may_have_written_ = may_have_written_ || (row_.is_write() && (answer->refused || !answer->reply.starts_with('-')));
+    if (error_.empty())
+      receive(answer->store, answer->reply);
     submit_next(connection);
     if (under_way_ > 0)
       return {};
-    if (!error_.empty() && may_have_written_ && error_ != error_reply(partly_flushed))
-      error_ = error_reply("UNCERTAIN some of the keys may be deleted, and others not; send the command again");
+    if (!error_.empty() && may_have_written_)
+      error_ = error_reply(partly_flushed);
     return {.is_done = true, .reply = error_.empty() ? whole() : error_};
   }
 
@@ -77,9 +71,12 @@ public:
 
 protected:
   virtual void add(std::uint16_t shard, std::string_view answer) = 0;
-  [[nodiscard]] virtual std::vector<std::string_view> words_for(std::uint16_t /*shard*/) const {
-    return {arguments_.begin(), arguments_.end()};
+  /// Takes an answer or an error.
+  virtual void receive(std::uint16_t shard, std::string_view answer) {
+    answer.starts_with('-') ? fail(std::string{answer}) : add(shard, answer);
   }
+  /// Returns whether the reply is likely to need a shard that has not been asked.
+  [[nodiscard]] virtual bool needs_more() const { return true; }
 
   void fail(std::string error) {
     left_.clear();
@@ -109,10 +106,18 @@ protected:
   std::uint64_t count_ = 0;
 
 private:
+  [[nodiscard]] bool may_ask(const client_limits& limits) const {
+    const bool has_room = under_way_ < at_once_ + sweep_growth * answers_
+        && (under_way_ + 1) * largest_answer_ <= limits.output_pause_bytes;
+    return (under_way_ < at_once_ || has_room) && needs_more();
+  }
+
   std::size_t at_once_;
   std::uint64_t sequence_;
   read_policy reads_;
   std::size_t under_way_ = 0;
+  std::size_t answers_ = 0;
+  std::size_t largest_answer_ = 0;
   bool may_have_written_ = false;
   std::string items_;
   std::string error_;
@@ -123,46 +128,6 @@ public:
   using shard_sweep::shard_sweep;
   void add(std::uint16_t /*shard*/, std::string_view answer) override { count_ += take_number_line(answer); }
   [[nodiscard]] std::string whole() const override { return ':' + std::to_string(count_) + "\r\n"; }
-};
-
-/// Gives each shard its own keys. MGET's values return to their places, and other replies are added up.
-class key_sweep final : public shard_sweep {
-public:
-  key_sweep(const connection_call& c, std::size_t at_once)
-      : shard_sweep{c, {}, at_once}, values_(c.row.name == "mget" ? c.size() - 1 : 0) {
-    for (std::size_t i = 1; i < c.size(); ++i)
-      places_[shard_of(slot_of(c[i]))].push_back(i);
-    for (const auto& [shard, places] : places_)
-      left_.push_back(shard);
-  }
-
-  [[nodiscard]] std::vector<std::string_view> words_for(std::uint16_t shard) const override {
-    std::vector<std::string_view> words{arguments_.front()};
-    for (const auto place : places_.at(shard))
-      words.emplace_back(arguments_[place]);
-    return words;
-  }
-
-  void add(std::uint16_t shard, std::string_view answer) override {
-    count_ += take_number_line(answer);
-    if ((bytes_ += answer.size()) > kv::max_answer_bytes)
-      return fail(error_reply(commands::read_too_large));
-    if (!values_.empty())
-      for (const auto place : places_.at(shard))
-        answer.remove_prefix(values_[place - 1].assign(answer, 0, first_reply_bytes(answer)).size());
-  }
-
-  [[nodiscard]] std::string whole() const override {
-    auto text = (values_.empty() ? ':' : '*') + std::to_string(count_) + "\r\n";
-    for (const auto& each : values_)
-      text += each;
-    return text;
-  }
-
-private:
-  std::map<std::uint16_t, std::vector<std::size_t>> places_; ///< Of each shard's keys among the arguments.
-  std::vector<std::string> values_;
-  std::size_t bytes_ = 0;
 };
 
 class flush_sweep final : public shard_sweep {
@@ -201,6 +166,7 @@ private:
 };
 
 /// Goes on to the next shard until it has about `COUNT` keys, or a shard stops before its end.
+/// It asks shards ahead, but uses their answers in order, and drops those behind the end of the page.
 class scan_sweep final : public shard_sweep {
 public:
   scan_sweep(const connection_call& c, std::deque<std::uint16_t> shards, std::uint64_t cursor)
@@ -214,6 +180,7 @@ public:
       hash_bits_ = kv::cursor_prefix_bits;
     began_at_ = cursor_at(first, hash);
     std::erase_if(left_, [&](auto shard) { return shard < first; });
+    unused_ = left_;
     const auto in_shard = is_short && all_read_prefixes ? hash >> (64 - given_bits) : hash;
     arguments_[1] = std::to_string(!left_.empty() && left_.front() == first ? in_shard : 0);
     for (std::size_t i = 2; i + 1 < c.size(); i += 2)
@@ -221,22 +188,46 @@ public:
         std::from_chars(c[i + 1].data(), c[i + 1].data() + c[i + 1].size(), wanted_);
   }
 
+  // The rest of a shard does not show how large shards are. So only whole ones let the sweep ask ahead.
+  [[nodiscard]] bool needs_more() const override {
+    const auto asked = unused_.size() - left_.size();
+    return asked == 0 || (asked <= sweep_growth * whole_shards_ && count_ + asked * count_ / whole_shards_ < wanted_);
+  }
+
+  void receive(std::uint16_t shard, std::string_view answer) override {
+    if (unused_.empty())
+      return;
+    if (shard != unused_.front()) {
+      early_bytes_ += answer.size();
+      early_[shard] = early_bytes_ <= kv::max_answer_bytes ? answer : std::string_view{};
+      return;
+    }
+    shard_sweep::receive(shard, answer);
+    while (!unused_.empty() && early_.contains(unused_.front())) {
+      const auto next = early_.extract(unused_.front());
+      next.mapped().empty() ? end_page() : shard_sweep::receive(next.key(), next.mapped());
+    }
+  }
+
   void add(std::uint16_t shard, std::string_view answer) override {
     take_number_line(answer);
     take_number_line(answer);
     const auto hash = kv::hash_at(kv::cursor_form::prefix, take_number_line(answer));
     if (count_ > 0 && next_ != began_at_ && !fits(answer)) // The next call begins with this shard.
-      return left_.clear();
+      return end_page();
     add_items(answer);
-    arguments_[1] = std::to_string(hash);
-    if (hash != 0)
+    if (hash != 0) {
       next_ = cursor_at(shard, hash);
-    else
-      next_ = left_.empty() ? 0 : cursor_at(left_.front(), 0);
+    } else {
+      whole_shards_ += arguments_[1] == "0" ? 1 : 0;
+      unused_.pop_front();
+      next_ = unused_.empty() ? 0 : cursor_at(unused_.front(), 0);
+    }
+    arguments_[1] = std::to_string(hash);
     if (hash != 0 && next_ == began_at_) // The cursor cannot tell these keys apart.
       left_.push_front(shard);
     else if (hash != 0 || count_ >= wanted_)
-      left_.clear();
+      end_page();
   }
 
   [[nodiscard]] std::string whole() const override {
@@ -250,6 +241,16 @@ private:
     return shard << hash_bits_ | hash >> (64 - hash_bits_);
   }
 
+  void end_page() {
+    left_.clear();
+    unused_.clear();
+    early_.clear();
+  }
+
+  std::deque<std::uint16_t> unused_; ///< The shards that were asked and are not in the page yet, and then `left_`.
+  std::map<std::uint16_t, std::string> early_; ///< Answers that wait for an earlier shard's. Empty if it had no room.
+  std::size_t early_bytes_ = 0;
+  std::size_t whole_shards_ = 0;          ///< In the page.
   int hash_bits_ = long_cursor_hash_bits; ///< Of the cursor in the reply.
   std::uint64_t began_at_ = 0;
   std::uint64_t next_ = 0;
@@ -304,25 +305,6 @@ dispatch_result sweep_shards(const connection_call& c) {
     return dispatch_result::done();
   requests.reserve(c);
   sweep->submit_next(c.connection);
-  return dispatch_result::awaiting(std::move(sweep));
-}
-
-dispatch_result split_by_shard(const connection_call& c) {
-  auto& connection = c.connection;
-  auto& requests = connection.requests;
-  if (!requests.is_idle())
-    return dispatch_result::postponed();
-  if (!has_feature(connection.node.level, feature::call_entries)) // The node has only just started.
-    return require_level(c, feature::shards);
-  requests.aim_at(shard_of(slot_of(c[1])));
-  if (!requests.admit(entry_encoder::encoded_bytes(c.arguments)))
-    return dispatch_result::done();
-  constexpr std::size_t values_at_once = 16; // Each answer may be large.
-  auto sweep = std::make_unique<key_sweep>(c, c.row.name == "mget" ? values_at_once : shard_count);
-  if (const auto& caching = connection.client.caching)
-    caching->submit(requests.replies().next_sequence(), c.row, c.arguments, true, connection.node.level);
-  requests.reserve(c);
-  sweep->submit_next(connection);
   return dispatch_result::awaiting(std::move(sweep));
 }
 

@@ -10,7 +10,4 @@ namespace troupe::resp {
 /// For a client of Redis Cluster, the reads cover only this node's own slots.
 [[nodiscard]] dispatch_result sweep_shards(const connection_call& c);
 
-/// Runs MGET, DEL, UNLINK, EXISTS or TOUCH at each shard of its keys, and joins the replies.
-[[nodiscard]] dispatch_result split_by_shard(const connection_call& c);
-
 } // namespace troupe::resp
