@@ -24,7 +24,7 @@ set(actor_headers actors/placement.hpp actors/answering.hpp actors/members/messa
                   actors/loop/escaped_exception.hpp
                   include/troupe/inspection.hpp include/troupe/tags.hpp include/troupe/replicated_machine.hpp
                   include/troupe/replicated.hpp include/troupe/durable_peer.hpp include/troupe/handler_context.hpp include/troupe/scripted_cluster.hpp
-                  include/troupe/state_layout.hpp include/troupe/state_version.hpp include/troupe/local_message.hpp)
+                  include/troupe/state_layout.hpp include/troupe/remote_fields.hpp include/troupe/state_version.hpp include/troupe/local_message.hpp)
 
 # Allows `file` one lock or atomic for each further argument, which is the text that declares it.
 macro(allow file)
@@ -50,8 +50,6 @@ allow(app/cli/node_command.cpp "flockfile")
 # The disk worker frees the values of a snapshot's view. It also reads them while the applier notes their use.
 allow(app/kv/counted.hpp "std::atomic<std::uint32_t> owners")
 allow(app/kv/record.hpp "std::atomic<std::uint8_t> use_high" "std::atomic<std::uint16_t> use_low")
-# A statistic of the process.
-allow(app/node/heap_trimmer.cpp "std::atomic<std::uint64_t> all_borrowed_bytes")
 # A shard that is still loading receives no options.
 allow(app/store/promised_level.hpp "std::atomic<feature_level> level_")
 # A running script receives no message.
