@@ -5,6 +5,8 @@
 #include "messages/wire.hpp"
 #include "troupe/agenda.hpp"
 
+#include <deque>
+#include <optional>
 #include <vector>
 
 namespace troupe {
@@ -28,6 +30,17 @@ struct effects_due {
 /// From the courier: its receiver has acknowledged the effect `id`, and so all before it are acknowledged.
 struct effect_done {
   std::uint64_t id = 0;
+};
+
+/// Asks an applier for the effects since its last reply. It replies with `effect_news` once there are any.
+/// Only one actor asks, with one request at a time.
+struct ask_effects {
+  std::size_t most_bytes = 0; ///< Bounds what the applier keeps between two requests.
+};
+
+struct effect_news {
+  std::optional<std::uint64_t> missed; ///< The effects up to this id will not come.
+  std::deque<effect> effects;          ///< They follow that id, or else the earlier news.
 };
 
 /// The content of a `no_op` entry that acknowledges all effects up to `id`.

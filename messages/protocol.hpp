@@ -175,6 +175,7 @@ using applier_actor =
     caf::typed_actor<caf::reacts_to<apply_entries>, caf::reacts_to<answer_queries>, caf::reacts_to<load_snapshot>,
                      caf::reacts_to<take_state_view>, caf::reacts_to<state_built>, caf::reacts_to<apply_due>,
                      caf::reacts_to<held_due>, caf::reacts_to<evaluate_entries>, caf::reacts_to<view_released>,
+                     caf::replies_to<ask_effects>::with<effect_news>,
                      caf::replies_to<visit_machines>::with<visit_machines>>;
 
 using founding_watcher = caf::typed_actor<caf::reacts_to<founding_news>>;
@@ -244,6 +245,8 @@ TROUPE_LOCAL_MESSAGE(answer_queries)
 TROUPE_LOCAL_MESSAGE(apply_due)
 TROUPE_LOCAL_MESSAGE(view_released)
 TROUPE_LOCAL_MESSAGE(held_due)
+TROUPE_LOCAL_MESSAGE(ask_effects)
+TROUPE_LOCAL_MESSAGE(effect_news)
 TROUPE_LOCAL_MESSAGE(evaluate_entries)
 TROUPE_LOCAL_MESSAGE(evaluation_begun)
 TROUPE_LOCAL_MESSAGE(evaluation_labelled)

@@ -8,7 +8,7 @@ std::string_view in_words(refusal why) {
   case refusal::busy: return "too many operations are waiting: nothing was done, try again later";
   case refusal::too_large: return "larger than an entry may be: nothing was done";
   case refusal::uncertain: return "outcome unknown: it may have been carried out, may yet be, or may be lost";
-  case refusal::not_ready: return "no quorum confirmed the read in time, or its program version is not in force: it had no effect";
+  case refusal::not_ready: return "no quorum confirmed the read in time, or the program cannot execute it: it had no effect";
   case refusal::stopped: return "this node has stopped: nothing was done, try another";
   }
   return "refused: nothing was done";

@@ -2,6 +2,8 @@
 
 #include "actors/answering.hpp"
 #include "actors/applier/applier_core.hpp"
+#include "actors/log_quotes.hpp"
+#include "actors/logging.hpp"
 #include "actors/peer/handles.hpp"
 #include "troupe/evaluation_watch.hpp"
 
@@ -57,6 +59,11 @@ public:
             [this](apply_due m) { step(m); },
             [this](view_released m) { step(m); },
             [this](held_due m) { step(m); },
+            [this](ask_effects m) {
+              auto asker = relay_ = make_response_promise<effect_news>();
+              step(m);
+              return asker;
+            },
             [this](visit_machines& m) {
               auto visitor = visitors_.emplace_back(make_response_promise<visit_machines>());
               step(std::move(m));
@@ -67,6 +74,7 @@ public:
   void on_exit() override {
     step(stop_peer{});
     peer_ = nullptr;
+    relay_ = {};
     service_ = nullptr;
     persister_ = nullptr;
   }
@@ -106,6 +114,10 @@ private:
       visitors_.front().deliver(std::move(each));
       visitors_.pop_front();
     }
+    if (out.effects)
+      std::exchange(relay_, {}).deliver(*std::move(out.effects));
+    if (out.thrown)
+      log_thrown(*out.thrown);
     if (out.build)
       send(persister_, build_job{applier_actor{this}, std::move(*out.build)});
     if (out.old_state)
@@ -125,6 +137,15 @@ private:
       fail(out.failure);
   }
 
+  // Clients decide how often a query throws.
+  void log_thrown(const std::string& what) {
+    ++unlogged_throws_;
+    if (now() < logs_throw_at_)
+      return;
+    logs_throw_at_ = now() + std::chrono::seconds{1};
+    logs().warn("event=query_threw times={} what={}", std::exchange(unlogged_throws_, 0), in_log_quotes(what));
+  }
+
   void fail(const std::string& words) {
     has_failed_ = true;
     on_fatal_(words);
@@ -138,6 +159,9 @@ private:
   service_actor service_;
   persister_actor persister_;
   std::deque<caf::typed_response_promise<visit_machines>> visitors_;
+  caf::typed_response_promise<effect_news> relay_;
+  std::uint64_t unlogged_throws_ = 0;
+  instant logs_throw_at_{};
   fatal_handler on_fatal_;
   bool has_failed_ = false;
 };

@@ -8,6 +8,7 @@
 
 #include "messages/mutant.hpp"
 #include "messages/program_version.hpp"
+#include "messages/unfinished_query.hpp"
 #include "troupe/assert.hpp"
 #include "troupe/entry.hpp"
 #include "troupe/state_machine.hpp"
@@ -190,7 +191,9 @@ public:
   query_workload(entry_block block, Who who)
       : block_{std::move(block)}, who_{std::move(who)}, next_{block_.payload.view(), {}} {}
 
-  [[nodiscard]] bool is_done() const { return next_ == entry_iterator{}; }
+  [[nodiscard]] bool is_done() const { return thrown_ || next_ == entry_iterator{}; }
+  /// Returns the exception's text if a query has thrown. That query is the first of `unanswered`.
+  [[nodiscard]] const std::optional<std::string>& thrown() const { return thrown_; }
 
   /// Answers the next portion; must not be done.
   [[nodiscard]] answered_portion<Who> advance(state_machine& machine) {
@@ -203,7 +206,15 @@ public:
         announce_next(machine);
       if (before == prefetched_queries)
         reserve_for_rest(portion.answers);
-      machine.query((*next_).content, portion.answers);
+      try {
+        machine.query((*next_).content, portion.answers);
+      } catch (const unfinished_query&) {
+        throw;
+      } catch (...) {
+        thrown_ = current_exception_text();
+        keep_first(before, portion.answers);
+        break;
+      }
       TROUPE_ASSERT(portion.answers.count() == before + 1, "a state machine answers each query, once");
     }
     answered_ += static_cast<std::uint32_t>(portion.answers.count());
@@ -220,6 +231,12 @@ public:
 private:
   static constexpr std::size_t prefetched_queries = 32;
 
+  static void keep_first(std::size_t count, answer_list& answers) {
+    answers.ends.resize(count);
+    answers.bytes.resize(count == 0 ? 0 : answers.ends.back());
+    std::erase_if(answers.shared, [count](const auto& each) { return each.answer >= count; });
+  }
+
   /// Expects the other answers to be like the first ones. Growing step by step would copy each about once more.
   void reserve_for_rest(answer_list& answers) const {
     constexpr std::size_t most_bytes = std::size_t{256} << 10;
@@ -232,13 +249,17 @@ private:
     std::size_t count = 0;
     for (auto each = next_; each != entry_iterator{} && count < contents.size(); ++each)
       contents[count++] = (*each).content;
-    machine.prefetch_queries(std::span{contents}.first(count));
+    try {
+      machine.prefetch_queries(std::span{contents}.first(count));
+    } catch (...) { // It is only a hint.
+    }
   }
 
   entry_block block_;
   Who who_;
   entry_iterator next_;
   std::uint32_t answered_ = 0;
+  std::optional<std::string> thrown_;
 };
 
 } // namespace troupe

@@ -57,7 +57,7 @@ private:
     if (!receiver_.handle)
       return retry_later(id, "this node has no receiver. Call deliver_effects on every node");
     try {
-      request(receiver_.handle, timeout_, receiver_.translate(waiting_.front()))
+      request(receiver_.handle, timeout_, receiver_.translate(waiting_.front(), receiver_.handle.node() != node()))
           .then([this, id] { note_done(id); },
                 [this, id](const caf::error& why) { retry_later(id, system().render(why)); });
     } catch (const std::exception& failure) {

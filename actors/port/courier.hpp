@@ -7,10 +7,12 @@
 
 namespace troupe {
 
-/// Replaces the courier's receiver. `translate` makes the request for an effect.
+/// Replaces the courier's receiver, or adds a watcher to the relay. `translate` makes the request for an effect.
 struct effect_receiver {
   caf::actor handle;
-  caf::message (*translate)(const effect&) = [](const effect& one) { return caf::make_message(one); };
+  caf::message (*translate)(const effect&, bool is_remote) = [](const effect& one, bool) {
+    return caf::make_message(one);
+  };
 };
 
 /// Spawns a courier on CAF's scheduler. It ends with `peer`. A request without a reply fails after `timeout`.

@@ -4,6 +4,7 @@
 #include "actors/logging.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/placement.hpp"
+#include "actors/port/remote_guard.hpp"
 #include "actors/port/request_batcher.hpp"
 #include "actors/port/sender_watch.hpp"
 #include "troupe/replicated.hpp"
@@ -31,8 +32,9 @@ void call_back(const auto& then, auto&& argument) {
 class port_impl : public on_loop<node_port_actor::base> {
 public:
   port_impl(caf::actor_config& config, peer_handle peer, const port_options& options,
-            const port_program& program)
+            const port_program& program, const read_policy& reads)
       : on_loop{config}, peer_{std::move(peer)}, batcher_{options.limits}, typed_{program.typed},
+        reads_{reads}, guard_{home_system(), typed_}, why_no_message_{program.why_no_message},
         needed_version_{program.needed_version},
         gate_{needed_version_ != nullptr, options.limits.waiting_bytes} {
     if (program.host)
@@ -72,6 +74,7 @@ public:
     lose_all();
     watchers_.clear();
     needed_version_ = nullptr;
+    why_no_message_ = nullptr;
     peer_ = nullptr;
   }
 
@@ -106,7 +109,10 @@ private:
         },
         frequent([this](const submission_answered& m) { hear(m); }),
         [this](const submission_refused& m) {
-          batcher_.refused(m, [&](const operation_run& run) { refuse(run, m.why); });
+          if (const auto thrown = batcher_.take_thrown_query(m))
+            end(thrown->client, thrown->first_sequence, query_has_thrown());
+          else
+            batcher_.refused(m, [&](const operation_run& run) { refuse(run, m.why); });
           submit_gathered();
         },
         [this](leadership_callback& m) { add_watcher(std::move(m)); },
@@ -125,8 +131,9 @@ private:
   using response = caf::typed_response_promise<outcome>;
   struct typed_caller {
     caf::response_promise promise;
-    caf::message (*decode_reply)(std::string_view answer);
+    caf::message (*decode_reply)(std::string_view answer, bool is_remote);
     const caf::actor_control_block* sender; ///< Null if it is anonymous.
+    bool is_remote;
   };
   /// Who awaits an operation: an actor that requested it, a thread that called, or a replicated actor's client.
   using caller = std::variant<response, std::shared_ptr<awaited_outcome>, typed_caller>;
@@ -158,12 +165,21 @@ private:
     if (!request)
       return false;
     const auto sender = current_sender(); // The promise takes it out of the message.
-    admit(sender, request->what, request->content, typed_caller{make_response_promise(), request->decode_reply, sender.get()});
+    using origin = remote_guard::origin;
+    const auto from = !sender ? origin::anonymous : sender->node() == node() ? origin::local : origin::remote;
+    caller who = typed_caller{make_response_promise(), request->decode_reply, sender.get(), from == origin::remote};
+    if (auto why = guard_.check(typed_parts::split_tag(request->content).tag, message, from))
+      tell(who, {refusal::not_ready, *std::move(why)});
+    else
+      admit(sender, request->what, request->content, std::move(who));
     return true;
   }
 
   /// Takes an operation, now or when its version is in force. `sender` may be null.
   void admit(const caf::strong_actor_ptr& sender, operation what, std::string_view content, caller who) {
+    // In the log, bytes that do not load would stop every replica. A typed request's `inspect` may reject them, too.
+    if (auto why = why_no_message_ && what == operation::command ? why_no_message_(content) : std::nullopt)
+      return tell(who, {refusal::not_ready, *std::move(why)});
     const auto needed = needed_version_ ? needed_version_(content) : program_version{1};
     if (!needed_version_ || gate_.admits(needed, sender.get()))
       return take_from(sender, what, content, std::move(who));
@@ -225,7 +241,7 @@ private:
   }
 
   void take_list(command_list& list) {
-    if (needed_version_) { // Each command passes the gate by itself.
+    if (needed_version_ || why_no_message_) { // Each command is admitted by itself.
       for (std::size_t i = 0; i < list.commands.size(); ++i)
         admit(nullptr, operation::command, list.commands[i], std::make_shared<awaited_outcome>([all = list.then, i](outcome how) { all->set(i, std::move(how)); }));
       return;
@@ -248,7 +264,7 @@ private:
     if (!batcher_.has_room(bytes))
       return refusal::busy;
     const auto answer_bytes = what == operation::query ? batcher_.value_bytes() : 0;
-    batcher_.begin(what, bytes, answer_bytes) += content;
+    batcher_.begin(what, bytes, answer_bytes, what == operation::query ? reads_ : read_policy{}) += content;
     batcher_.end(client, number);
     if (++gathered_ == enough_operations)
       submit_gathered();
@@ -262,9 +278,14 @@ private:
     if (is_lost_)
       return;
     gathered_ = 0;
-    for (const auto what : {operation::command, operation::query})
-      if (auto next = batcher_.next(what))
-        send(peer_, submit{client_actor{node_port_actor{this}}, next->number, what, std::move(next->block)});
+    submit_batch(batcher_.next(operation::command));
+    submit_batch(reads_.what == read_policy::kind::stale ? batcher_.next_stale() : batcher_.next(operation::query));
+  }
+
+  void submit_batch(std::optional<request_batcher::submission> next) {
+    if (next)
+      send(peer_,
+           submit{client_actor{node_port_actor{this}}, next->number, next->what, std::move(next->block), next->reads});
   }
 
   void hear(const submission_answered& m) {
@@ -319,10 +340,10 @@ private:
   static void reply(typed_caller& to, const outcome& how) try {
     if (how.refused)
       return to.promise.deliver(typed_parts::error_of(*how.refused, how.answer));
-    if (auto message = to.decode_reply(how.answer); !message.empty() || !to.promise.async())
+    if (auto message = to.decode_reply(how.answer, to.is_remote); !message.empty() || !to.promise.async())
       to.promise.deliver(std::move(message));
   } catch (const std::exception& failure) {
-    const auto words = std::string{"the request has run, but its reply is unreadable: "} + failure.what();
+    const auto words = std::string{"the request has run, but its reply cannot be delivered: "} + failure.what();
     to.promise.deliver(caf::make_error(caf::sec::runtime_error, words));
   }
 
@@ -365,6 +386,9 @@ private:
   peer_handle peer_;
   request_batcher batcher_;
   const typed_parts::typed_interface* typed_;
+  read_policy reads_;
+  remote_guard guard_;
+  decltype(port_program::why_no_message) why_no_message_;
   decltype(port_program::needed_version) needed_version_;
   version_gate gate_;
   std::optional<sender_watch> senders_; ///< Only with monitors.
@@ -384,6 +408,10 @@ private:
 
 } // namespace
 
+outcome query_has_thrown() {
+  return {refusal::not_ready, "the query has thrown. The node that executed it logs the text as query_threw"};
+}
+
 void awaited_outcome::tell(outcome how) {
   if (const auto then = std::exchange(then_, nullptr))
     call_back(then, std::move(how));
@@ -395,15 +423,19 @@ awaited_outcomes::~awaited_outcomes() {
 }
 
 port_program describe_program(const std::shared_ptr<const state_machine>& machine, const sender_id& host, const typed_parts::typed_interface* typed) {
-  if (!machine || !typed_parts::needs_level_3(*machine))
-    return {typed};
-  return {typed, [machine](std::string_view content) { return machine->needed_program_version(content); },
-          typed_parts::has_monitors(*machine) ? std::optional{host} : std::nullopt};
+  port_program program{typed};
+  if (const auto of_actor = std::dynamic_pointer_cast<const typed_parts::typed_machine>(machine))
+    program.why_no_message = [of_actor](std::string_view content) { return of_actor->why_no_message(content); };
+  if (machine && typed_parts::needs_level_3(*machine))
+    program.needed_version = [machine](std::string_view content) { return machine->needed_program_version(content); };
+  if (machine && typed_parts::has_monitors(*machine))
+    program.host = host;
+  return program;
 }
 
 node_port_actor spawn_port(caf::actor_system& system, placement where, const peer_handle& peer,
-                           const port_options& options, const port_program& program) {
-  return spawn_at<port_impl, node_port_actor>(system, where, peer, options, program);
+                           const port_options& options, const port_program& program, const read_policy& reads) {
+  return spawn_at<port_impl, node_port_actor>(system, where, peer, options, program, reads);
 }
 
 port_actor open_port(caf::actor_system& system, const peer_handle& peer, placement where, port_options options) {

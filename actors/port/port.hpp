@@ -33,6 +33,9 @@ private:
   std::function<void(outcome)> then_;
 };
 
+/// Returns the outcome of a query that has thrown.
+[[nodiscard]] outcome query_has_thrown();
+
 /// An operation of a plain thread's.
 struct call {
   operation what = operation::command;
@@ -102,6 +105,8 @@ struct port_program {
   /// Empty unless the program has versions or monitors.
   std::function<program_version(std::string_view content)> needed_version = {};
   std::optional<sender_id> host = {}; ///< The node and its start. Only with monitors.
+  /// Empty unless the state machine is a replicated actor's. See `typed_machine::why_no_message`.
+  std::function<std::optional<std::string>(std::string_view content)> why_no_message = {};
 };
 
 /// `machine` may be null.
@@ -110,7 +115,7 @@ struct port_program {
 /// `open_port`, for those who call without being actors.
 [[nodiscard]] node_port_actor spawn_port(caf::actor_system& system, placement where, const peer_handle& peer,
                                          const port_options& options,
-                                         const port_program& program = {});
+                                         const port_program& program = {}, const read_policy& reads = {});
 
 } // namespace troupe
 

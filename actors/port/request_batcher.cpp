@@ -69,6 +69,30 @@ bool request_batcher::has_few_behind_unanswered(operation what) const {
       && submitted_.contains(kind.last_submitted);
 }
 
+// The rest goes in two halves. Otherwise a batch in which all throw would take a round trip for each.
+std::optional<operation_run> request_batcher::take_thrown_query(const submission_refused& refused) {
+  const auto found = submitted_.find(refused.number);
+  if (refused.why != refusal::uncertain || found == submitted_.end() || found->second.queries.empty())
+    return std::nullopt;
+  const auto reads = found->second.reads;
+  const auto offset = found->second.answered;
+  auto queries = found->second.queries;
+  std::vector<operation_run> rest;
+  this->refused(refused, [&](const operation_run& run) {
+    for (std::uint32_t i = 0; i < run.count; ++i)
+      rest.push_back({run.client, run.first_sequence + i, 1});
+  });
+  auto& waiting = (reads.what == read_policy::kind::stale ? kinds_.back() : of(operation::query)).waiting;
+  for (std::uint32_t i = 1; i < rest.size(); ++i) {
+    if (i == 1 || i == (rest.size() + 1) / 2)
+      waiting.emplace_back().reads = reads;
+    const auto content = queries.at(offset + i);
+    begin(operation::query, content.size() + entry_overhead_bytes, value_bytes_, reads) += content;
+    end(rest[i].client, rest[i].first_sequence);
+  }
+  return rest.front();
+}
+
 void request_batcher::accepted(std::uint64_t number) {
   for (auto& kind : kinds_)
     if (kind.unaccepted == number)

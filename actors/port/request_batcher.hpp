@@ -37,6 +37,8 @@ public:
     return (*next_).content;
   }
 
+  [[nodiscard]] bool empty() const { return payload_.size() == 0; }
+
 private:
   shared_bytes payload_;
   entry_iterator next_;
@@ -121,6 +123,10 @@ public:
     accepted(refused.number);
     take(refused.number, std::nullopt, everything, [&](const operation_run& run, auto&&...) { deliver(run); });
   }
+
+  /// An applier refuses a batch of queries as `uncertain` where one has thrown. This returns that one, and gathers
+  /// those behind it again. For any other refusal it does nothing.
+  [[nodiscard]] std::optional<operation_run> take_thrown_query(const submission_refused& refused);
 
   /// The peer is gone: hands over every operation, `deliver(const operation_run&, bool submitted)`, and forgets all.
   template <class F>

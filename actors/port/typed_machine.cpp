@@ -44,11 +44,29 @@ void typed_machine::execute_command(const handler_call& call, std::string& answe
                            + "\", which this program does not know. Run a program that lists it"};
 }
 
-// A read that this program does not know changes nothing. So it fails, and the node goes on.
+// A read changes nothing. So one that is unknown or throws only fails, and the node goes on.
 void typed_machine::query(std::string_view content, answer_list& answers) {
-  if (!execute({split_tag(content)}, answers.bytes))
-    answers.bytes.push_back(static_cast<char>(reply_kind::unknown_read));
+  const auto before = answers.bytes.size();
+  try {
+    if (!execute({split_tag(content)}, answers.bytes))
+      answers.bytes.push_back(static_cast<char>(reply_kind::unknown_read));
+  } catch (...) {
+    answers.bytes.resize(before);
+    save_error(caf::make_error(caf::sec::runtime_error, current_exception_text()), answers.bytes);
+  }
   answers.end_answer();
+}
+
+std::optional<std::string> typed_machine::why_no_message(std::string_view content) const {
+  const auto message = split_tag(content);
+  try {
+    if (is_client_message(message))
+      return std::nullopt;
+    return "these bytes are none of the state's messages, and nothing was done. Use replicated_machine::encode";
+  } catch (...) {
+    return "the fields of this \"" + std::string{message.tag}
+    + "\" do not load, and nothing was done: " + current_exception_text();
+  }
 }
 
 std::optional<std::uint64_t> typed_machine::state_hash() const {
@@ -59,9 +77,7 @@ std::optional<std::uint64_t> typed_machine::state_hash() const {
 void throw_from_handler(const handler_call& call) {
   const auto handler = "the handler of \"" + std::string{call.message.tag} + "\" has thrown at ";
   if (call.entry == nullptr)
-    throw std::runtime_error{
-        handler + "a read: " + current_exception_text()
-        + ". Nothing is lost, and a restart serves again. Let the handler return an error instead"};
+    throw std::runtime_error{handler + "a read: " + current_exception_text()};
   throw std::runtime_error{
       handler + (call.entry->is_timer ? "a timer before entry " : "entry ") + text(call.entry->index) + ": "
       + current_exception_text()

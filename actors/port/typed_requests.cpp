@@ -35,7 +35,7 @@ void save_error(const caf::error& error, std::string& out) {
 
 caf::error load_error(std::string_view answer) {
   if (answer.starts_with(static_cast<char>(reply_kind::unknown_read)))
-    return error_with(refusal::not_ready, "the leader's program does not know this read: it had no effect");
+    return error_with(refusal::not_ready, "the answering host's program does not know this read: it had no effect");
   if (!answer.starts_with(static_cast<char>(reply_kind::error)))
     throw std::runtime_error{"it is no answer of a replicated actor"};
   auto [code, category, words] = load_value<stored_error>(answer.substr(1));

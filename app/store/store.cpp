@@ -11,6 +11,8 @@
 #include "messages/allocation_meter.hpp"
 #include "messages/features.hpp"
 #include "messages/mutant.hpp"
+#include "messages/program_version.hpp"
+#include "messages/unfinished_query.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -423,7 +425,7 @@ std::int64_t store_state::next_due() const {
   return next;
 }
 
-void store::query(std::string_view content, answer_list& answers) {
+void store::query(std::string_view content, answer_list& answers) try {
   const auto before = answers.bytes.size();
   const auto shared_before = answers.shared.size();
   all_.context().sharing = listeners_.shares_values ? &answers : nullptr;
@@ -435,6 +437,8 @@ void store::query(std::string_view content, answer_list& answers) {
   if (answers.bytes[before] == '-' || answers.bytes[before] == '?') // It has taken the place of a reply that was begun.
     answers.shared.resize(shared_before);
   answers.end_answer();
+} catch (...) {
+  throw unfinished_query{current_exception_text()};
 }
 
 void store::execute(std::string_view content, bool is_entry, std::string& out) try {

@@ -3,7 +3,9 @@
 
 struct add { std::int64_t amount; };
 template <class F> auto inspect(F& f, add& x) { return f(x.amount); }
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(add) // Or a CAF type id, for remote clients.
+CAF_BEGIN_TYPE_ID_BLOCK(counting, first_custom_type_id)
+CAF_ADD_TYPE_ID(counting, (::add))
+CAF_END_TYPE_ID_BLOCK(counting)
 
 struct counter {
   using messages = troupe::tags<troupe::tag<"add", add>, troupe::tag<"get", caf::get_atom>>;
@@ -17,7 +19,9 @@ int main(int argc, char** argv) {
   if (argc < 4) return std::cerr << "usage: counter ID DIR ADDRESS-OF-1 [ADDRESS-OF-2 ...]\n", 2;
   troupe::node_config config{.id = troupe::peer_id{std::stoul(argv[1])}, .peers = {}, .data_directory = argv[2]};
   for (int i = 3; i < argc; ++i) config.peers[troupe::peer_id(i - 2)] = argv[i];
+  config.max_feature_level = 5; // In every new program.
   caf::actor_system_config settings;
+  settings.add_message_types<caf::id_block::counting>();
   caf::actor_system system{settings.set("scheduler.policy", caf::atom("sharing"))};
   troupe::replicated<counter> replica{system, config};
   auto call = caf::make_function_view(replica.actor()); // An ordinary typed actor handle.

@@ -290,7 +290,7 @@ struct look_up {
 struct outcome {
   /// Why there is no answer. With `refusal::uncertain` the operation may have been carried out, or may yet be. With any
   /// other refusal it certainly was not. If empty, it was carried out and `answer` is valid.
-  /// A refusal for a program version has its cause in `answer`.
+  /// `not_ready` may have its cause in `answer`: a program version, a query that threw, or bytes that are no message.
   std::optional<refusal> refused;
   std::string answer;
 

@@ -16,6 +16,7 @@
 #include <algorithm>
 #include <bit>
 #include <chrono>
+#include <cmath>
 #include <cstdint>
 #include <optional>
 #include <ranges>
@@ -34,6 +35,12 @@ template <class T, template <class...> class Template>
 inline constexpr bool is_instance = false;
 template <template <class...> class Template, class... Ts>
 inline constexpr bool is_instance<Template<Ts...>, Template> = true;
+
+/// Gives a variant an empty value of the alternative `which`. Returns whether it has that alternative.
+template <class T, std::size_t... Is>
+bool choose_alternative(T& x, std::size_t which, std::index_sequence<Is...>) {
+  return ((which == Is && (x.template emplace<Is>(), true)) || ...);
+}
 
 /// Appends values to a string if `Saves`, and otherwise takes them from the front of a view.
 /// Throws `std::runtime_error` if bytes are missing, or if an `inspect` returns an error.
@@ -78,7 +85,7 @@ public:
     } else if constexpr (is_instance<T, std::optional>) {
       optional(x);
     } else if constexpr (is_instance<T, std::variant>) {
-      variant(x, std::make_index_sequence<std::variant_size_v<T>>{});
+      variant(x);
     } else if constexpr (std::ranges::sized_range<T> && requires { x.clear(); }) {
       container(x);
     } else if constexpr (std::ranges::sized_range<T>) {
@@ -97,6 +104,8 @@ public:
   }
 
   [[nodiscard]] bool is_at_end() const { return in_.empty(); }
+  /// Returns whether it has loaded an infinity, a NaN or a subnormal number.
+  [[nodiscard]] bool has_special_number() const { return has_special_number_; }
 
 private:
   template <class T>
@@ -135,8 +144,10 @@ private:
     if constexpr (std::is_floating_point_v<T>) {
       auto bits = std::bit_cast<std::conditional_t<sizeof(T) == 4, std::uint32_t, std::uint64_t>>(x);
       number(bits);
-      if constexpr (!Saves)
+      if constexpr (!Saves) {
         x = std::bit_cast<T>(bits);
+        has_special_number_ = has_special_number_ || (!std::isnormal(x) && std::fpclassify(x) != FP_ZERO);
+      }
     } else if constexpr (Saves) {
       char bytes[sizeof(T)];
       for (std::size_t i = 0; i < sizeof(T); ++i)
@@ -189,11 +200,11 @@ private:
       value(*x);
   }
 
-  template <class T, std::size_t... Is>
-  void variant(T& x, std::index_sequence<Is...>) {
+  template <class... Ts>
+  void variant(std::variant<Ts...>& x) {
     const auto which = size(x.index());
     if constexpr (!Saves)
-      if (!((which == Is && (x.template emplace<Is>(), true)) || ...))
+      if (!choose_alternative(x, which, std::index_sequence_for<Ts...>{}))
         throw std::runtime_error{"a variant has an unknown alternative"};
     std::visit([this](auto& each) { this->value(each); }, x);
   }
@@ -234,6 +245,7 @@ private:
   std::string* out_ = nullptr;
   std::string_view in_;
   bool may_end_early_ = false;
+  bool has_special_number_ = false;
   unsigned depth_ = 0;
 };
 

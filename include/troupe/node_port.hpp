@@ -19,12 +19,33 @@ using effect_actor = caf::typed_actor<caf::reacts_to<effect>>;
 
 /// Sends the state machine's effects to `receiver` while this node leads, one at a time. Replaces an earlier receiver.
 /// After an error, or `options.client_deadline` without a reply, the same effect comes again. Each node needs a
-/// receiver. Throws `std::invalid_argument` if the state machine has no agenda.
+/// receiver. Throws `std::invalid_argument` if the state machine has no agenda, or the receiver is remote.
 void deliver_effects(const node& node, const effect_actor& receiver);
 
+/// Notifies a watcher that effects up to the id before it will not come. The watcher should read the state again.
+using effects_missed = caf::atom_constant<caf::atom("missed_fx")>;
+
+/// Receives what `watch_effects` sends.
+using effect_watcher = effect_actor::extend<caf::reacts_to<std::uint64_t, effects_missed>>;
+
+/// Sends `watcher` each effect that this node's replica emits, in order, until either ends. Each is a request, and the
+/// next follows its reply or error. `effects_missed` comes first, after a loaded snapshot, and when over
+/// `options.effect_bytes` wait. A watcher delays nothing and acknowledges nothing: call `deliver_effects`, too.
+/// Throws as `deliver_effects` does.
+void watch_effects(const node& node, const effect_watcher& watcher);
+
 namespace typed_parts {
-/// The same for a receiver of the messages that `translate` makes.
-void deliver_effects(const node& node, caf::actor receiver, caf::message (*translate)(const effect&));
+
+/// How effects become messages.
+struct effect_format {
+  caf::message (*translate)(const effect&, bool is_remote) = nullptr;
+  bool is_local_only = true; ///< A remote actor would receive them without some fields.
+};
+
+/// The same calls for actors that take another format.
+void deliver_effects(const node& node, caf::actor receiver, effect_format format);
+void watch_effects(const node& node, caf::actor watcher, effect_format format);
+
 } // namespace typed_parts
 
 } // namespace troupe

@@ -52,7 +52,12 @@ public:
   /// Returns the command for a monitor's end. It is empty if the state has no monitors.
   [[nodiscard]] virtual std::string encode_down(const monitor_down& down) const = 0;
 
+  /// Returns why `content` is no message that a client may send, if it is none. Any thread may call it.
+  [[nodiscard]] std::optional<std::string> why_no_message(std::string_view content) const;
+
 protected:
+  /// Returns whether clients may send that tag. Throws if the fields do not load.
+  [[nodiscard]] virtual bool is_client_message(const tagged_bytes& message) const = 0;
   /// Runs the handler, and appends its answer. Returns false if there is none.
   virtual bool execute(const handler_call& call, std::string& answer) = 0;
   [[nodiscard]] virtual std::string saved() const = 0;
@@ -201,6 +206,15 @@ public:
   }
 
 private:
+  [[nodiscard]] bool is_client_message(const typed_parts::tagged_bytes& message) const override {
+    bool fits = false;
+    messages::find(message.tag, [&]<class Tag>(Tag) {
+      static_cast<void>(typed_parts::load_value<typename Tag::type>(message.fields));
+      fits = message.is_read == (operation_of<typename Tag::type> == operation::query);
+    });
+    return fits;
+  }
+
   bool execute(const typed_parts::handler_call& call, std::string& answer) override {
     return chain::visit(states_, version_, [&](auto& present) { return this->execute_on(present, call, answer); });
   }

@@ -5,6 +5,8 @@
 #include "troupe/entry.hpp"
 #include "troupe/inspection.hpp"
 
+#include <caf/allowed_unsafe_message_type.hpp>
+
 #include <memory>
 #include <typeindex>
 
@@ -27,6 +29,15 @@ public:
     return self.fields_;
   }
 
+  /// Returns whether CAF sends `T` without some of its fields, because of `CAF_ALLOW_UNSAFE_MESSAGE_TYPE`.
+  template <class T>
+  [[nodiscard]] static bool has_unsafe_part() {
+    layout_inspector self;
+    self.note_unsafe<T>();
+    self.describe<T>();
+    return self.has_unsafe_part_;
+  }
+
   template <class... Ts>
   caf::error operator()(Ts&&... fields) {
     (field(fields), ...);
@@ -34,12 +45,20 @@ public:
   }
 
 private:
+  /// CAF skips an unsafe type everywhere but directly in a container or a pair.
+  template <class T>
+  void note_unsafe() {
+    if constexpr (caf::allowed_unsafe_message_type<std::remove_cvref_t<T>>::value && !std::is_empty_v<T>)
+      has_unsafe_part_ = true;
+  }
+
   template <class T>
   void field([[maybe_unused]] T& x) {
     if constexpr (std::is_scalar_v<T> && !std::is_const_v<T>)
       x = {};
     if constexpr (!caf::meta::is_annotation<std::remove_const_t<T>>::value) {
       const auto begin = text_.size();
+      note_unsafe<T>();
       describe<std::remove_const_t<T>>();
       if (open_.size() == 1)
         fields_.push_back(crc32c(std::string_view{text_}.substr(begin)));
@@ -55,6 +74,8 @@ private:
 
   template <template <class...> class List, class... Ts>
   void enclose_parts(const std::string& kind, std::type_identity<List<Ts...>>) {
+    if constexpr (!is_instance<List<Ts...>, std::pair>)
+      (note_unsafe<Ts>(), ...);
     enclose<Ts...>(kind);
   }
 
@@ -112,6 +133,7 @@ private:
   std::string text_;
   std::vector<std::type_index> open_; ///< The types that are being described, the outermost first.
   std::vector<std::uint64_t> fields_;
+  bool has_unsafe_part_ = false;
 };
 
 } // namespace troupe::typed_parts

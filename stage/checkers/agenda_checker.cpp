@@ -53,4 +53,20 @@ void agenda_checker::delivers(const effect& one) {
                 + " is acknowledged");
 }
 
+void agenda_checker::watches(peer_id node, const effect& one) {
+  const auto who = "the watcher of node " + text(node) + " gets effect " + text(one.id);
+  if (one.id == 0 || one.id > emitted_.size() || emitted_[one.id - 1] != one.content.view())
+    judge_.fail("G9: " + who + ", and no command has emitted it so");
+  else if (!watched_.contains(node) || one.id != watched(node) + 1)
+    judge_.fail("G9: " + who + " after " + text(watched(node)) + ", without a notice");
+  watched_[node] = one.id;
+}
+
+void agenda_checker::misses(peer_id node, std::uint64_t up_to) {
+  if (up_to < watched(node) || up_to > emitted())
+    judge_.fail("G10: the watcher of node " + text(node) + " gets a notice for effect " + text(up_to) + " after "
+                + text(watched(node)) + " of " + text(emitted()));
+  watched_[node] = up_to;
+}
+
 } // namespace troupe

@@ -3,6 +3,7 @@
 #include "messages/machine_visit.hpp"
 #include "messages/monitor_commands.hpp"
 #include "messages/phrases.hpp"
+#include "messages/program_version.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
 #include "troupe/replicated_machine.hpp"
@@ -443,7 +444,12 @@ public:
     if (const auto* its_agenda = inner_->effects_and_timers(); its_agenda != nullptr && ledger_.on_timed_query)
       ledger_.on_timed_query(node_, *its_agenda, ledger_.asked_at(operation_id{number_of(content).value()}));
     answer_list answer;
-    inner_->query(behind_its_number(ledger_, content), answer);
+    try {
+      inner_->query(behind_its_number(ledger_, content), answer);
+    } catch (...) {
+      ledger_.query_throws(current_exception_text());
+      throw;
+    }
     pass_on(answer, answers);
   }
 

@@ -123,6 +123,8 @@ public:
   /// A node applies a command, as number `position` of its history, and answers.
   void applies(peer_id node, std::uint64_t position, const command& what, std::string_view answer,
                std::optional<std::uint64_t> state_hash);
+  /// A node survives a query that throws. The simulator still reports it.
+  void query_throws(const std::string& what) { broken("the state machine's query has thrown: " + what); }
   /// A node loads the state behind so many commands.
   void loads(peer_id node, std::uint64_t position, std::optional<std::uint64_t> state_hash);
   /// A repair activates a copy that stands at `position`. Returns its position in the generation of that epoch.

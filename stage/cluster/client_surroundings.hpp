@@ -50,6 +50,8 @@ struct client_surroundings {
   std::function<void(const direct_operation&, refusal)> on_refused = {};
   /// Kills a node, and starts it again after that time.
   std::function<void(peer_id, duration)> restart = {};
+  /// Called, if set, with the numbered content of each query for group 0 that passes no gate.
+  std::function<void(peer_id, operation_id, const std::string&)> on_query = {};
 
   /// What a client asks a node next.
   [[nodiscard]] workload::request next(unsigned client, peer_id node) const;

@@ -124,6 +124,8 @@ operation_id stage_clients::add(batch_draft& draft, unsigned client, peer_id id,
   around_.trace.fold(operation.value());
   draft.what = request.what;
   draft.store = store_of(request);
+  if (draft.what == troupe::operation::query && draft.store == 0 && around_.on_query)
+    around_.on_query(id, operation, content);
   draft.operations.push_back(operation);
   draft.block.add(entry_kind::command, content);
   return operation;

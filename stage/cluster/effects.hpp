@@ -1,9 +1,12 @@
 /// \file
 /// Effects and timers in a run. All nodes' couriers deliver to one receiver, which fails now and then.
+/// Each node also has a watcher, which stalls now and then.
 #pragma once
 
 #include "messages/protocol.hpp"
 #include "stage/checkers/agenda_checker.hpp"
+
+#include <set>
 
 namespace troupe {
 
@@ -22,10 +25,12 @@ public:
   /// The receiver fails no more.
   void heal();
   /// L9: without any client, the receiver gets every effect, and the next timer fires unless it is far away.
-  void demand_all();
+  /// The watchers of the `healed` nodes catch up, too.
+  void demand_all(const std::set<peer_id>& healed);
 
 private:
   void check_workload();
+  void start_watcher(peer_id id);
   [[nodiscard]] bool receive(const effect& one);
 
   stage_world& world_;

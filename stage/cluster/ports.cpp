@@ -16,16 +16,23 @@ caf::behavior play_sender() {
 } // namespace
 
 void stage_ports::open(peer_id id) {
+  if (world_.program().newest())
+    ports_[id] = spawn(id, {});
+}
+
+node_port_actor stage_ports::spawn(peer_id id, const read_policy& reads) {
+  port_program program;
   if (const auto& newest = world_.program().newest()) {
-    auto& runtime = world_.runtime();
-    const auto needed = [newest](std::string_view numbered) {
+    program.needed_version = [newest](std::string_view numbered) {
       return newest->needed_program_version(numbered.substr(sizeof(operation_id)));
     };
-    auto program = describe_program(newest, {id, world_.life(id)});
-    program.needed_version = needed;
-    ports_[id] = spawn_port(runtime.system(), placement::scheduled, world_.node(id).peer(), {}, program);
-    runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(ports_[id]), id);
+    if (reads == read_policy{})
+      program.host = describe_program(newest, {id, world_.life(id)}).host;
   }
+  auto& runtime = world_.runtime();
+  auto port = spawn_port(runtime.system(), placement::scheduled, world_.node(id).peer(), {}, program, reads);
+  runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(port), id);
+  return port;
 }
 
 // An actor exits right behind a request, so that its exit races with that request.

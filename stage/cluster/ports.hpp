@@ -18,6 +18,8 @@ public:
 
   /// A life of the node has begun.
   void open(peer_id id);
+  /// Returns a new port at a node. Only one with the default `reads` reports its senders' exits.
+  [[nodiscard]] node_port_actor spawn(peer_id id, const read_policy& reads);
   /// Sends an operation from that client's present actor at a node.
   void send(unsigned client, peer_id id, operation_id number, call what);
 

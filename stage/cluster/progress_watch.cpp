@@ -1,5 +1,6 @@
 #include "stage/cluster/progress_watch.hpp"
 
+#include "actors/peer/peer.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/world.hpp"
 
@@ -40,6 +41,12 @@ void progress_watch::refused(const direct_operation& one, refusal why) {
   if (is_suspended_ || why == refusal::too_large)
     return;
   auto& failed = failures_[{one.at, {one.store, one.what}}];
+  // A receiver that is down fills the bound of effects. The leader then holds up clients by design.
+  if (const auto leader = world_.effects().has_agenda() ? world_.leader() : nobody;
+      leader != nobody && world_.is_alive(leader))
+    if (const auto* core = look_into(world_.node(leader).peer()).core;
+        core != nullptr && core->describe(world_.runtime().now()).has_too_many_effects)
+      return failed.clear();
   failed.push_back(one);
   const auto since = one.asked_at - settling_time();
   const auto recent = std::ranges::find_if(failed, [&](const auto& each) { return each.asked_at > since; });

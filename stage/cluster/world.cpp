@@ -69,6 +69,7 @@ client_surroundings stage_world::surroundings_of_clients() {
           [this](const direct_operation& one, std::uint64_t place) {
             shards_.ledger().answered(one, life(one.at), place);
             progress_.answered(one);
+            host_reads_.note_answer(place);
           },
           [this](const direct_operation& one, refusal why) { progress_.refused(one, why); },
           [this](peer_id id, duration after) {
@@ -77,7 +78,8 @@ client_surroundings stage_world::surroundings_of_clients() {
             kill.node = id;
             kill.lasts = after;
             strike(kill);
-          }};
+          },
+          [this](peer_id id, operation_id number, const std::string& query) { host_reads_.repeat(id, number, query); }};
 }
 
 // The nodes' reports about shards travel as a group that has no watch.
@@ -299,6 +301,7 @@ void stage_world::start(peer_id id) {
     shards_.welcome(id);
   effects_.start_courier(id);
   ports_.open(id);
+  host_reads_.open(id);
   faults_.welcome(id);
 }
 

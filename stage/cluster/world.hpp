@@ -17,6 +17,7 @@
 #include "stage/cluster/effects.hpp"
 #include "stage/cluster/faults.hpp"
 #include "stage/cluster/group_watch.hpp"
+#include "stage/cluster/host_reads.hpp"
 #include "stage/cluster/identities.hpp"
 #include "stage/cluster/inspector.hpp"
 #include "stage/cluster/knobs.hpp"
@@ -208,6 +209,7 @@ private:
   stage_effects effects_{*this};
   stage_program program_{*this};
   stage_ports ports_{*this};
+  stage_host_reads host_reads_{*this};
   stage_inspector inspector_{*this};
   progress_watch progress_{*this};
   shard_watch shards_{*this};

@@ -272,7 +272,75 @@ TEST_CASE("A state machine of bytes has effects too, and one whose reply is late
   late.deliver(caf::unit);
 }
 
-TEST_CASE("G1 to G8: effects and timers keep their promises in the simulator, under all faults") {
+/// A watcher that replies only when the test asks for its next message.
+struct slow_watcher {
+  std::string next() {
+    std::string seen = "nothing";
+    const auto note = [&](const char* what, std::uint64_t id) { seen = what + std::to_string(id); };
+    self->receive([&](const effect& one) { note("effect ", one.id); },
+                  [&](std::uint64_t id, const lease_taken&) { note("taken ", id); },
+                  [&](std::uint64_t id, effects_missed) { note("missed ", id); }, caf::after(patience) >> [] {});
+    return seen;
+  }
+  caf::scoped_actor self;
+};
+
+TEST_CASE("Each host's watcher receives the typed effects in order, and a late one begins with a notice") {
+  lease_nodes three;
+  for (std::size_t i = 0; i < 3; ++i)
+    three.start(i);
+  for (std::size_t i = 0; i < 3; ++i) {
+    REQUIRE(three.call(i, hold{"none", 0}).engaged());
+    const auto so_far = three[three.leader()].state().commit;
+    REQUIRE(eventually([&] { return three[i].state().applied >= so_far; }));
+    slow_watcher watcher{{three.system}};
+    three[i].watch_effects(caf::actor_cast<effect_watcher_of<leases>>(watcher.self));
+    CHECK(watcher.next() == "missed " + std::to_string(2 * i));
+    for (const auto* name : {"a", "b"})
+      REQUIRE(three.call(i + 1, hold{name, 3'600'000}).engaged());
+    CHECK(watcher.next() == "taken " + std::to_string(2 * i + 1));
+    CHECK(watcher.next() == "taken " + std::to_string(2 * i + 2));
+  }
+}
+
+TEST_CASE("A stalled watcher delays neither commands nor other watchers, and gets a notice for its full queue") {
+  nodes_of one{1};
+  one.adjust = [](node_config& config) { config.options.effect_bytes = 3 * agenda::effect_overhead_bytes; };
+  slow_watcher stalled{{one.system}};
+  slow_watcher quick{{one.system}};
+  const auto watch = [&](slow_watcher& by) { watch_effects(one[0], caf::actor_cast<effect_watcher>(by.self)); };
+  one.start(0, std::make_shared<counter>());
+  CHECK_THROWS_AS(watch(quick), std::invalid_argument);
+  deliver_effects(one.start(0, std::make_shared<diary>()),
+                  one.system.spawn([]() -> effect_actor::behavior_type { return {[](const effect&) {}}; }));
+  watch(stalled);
+  watch(quick);
+  REQUIRE(quick.next() == "missed 0");
+  for (int i = 1; i <= 10; ++i) {
+    REQUIRE(eventually([&] { return one[0].submit("!").get().is_answered(); }));
+    REQUIRE(quick.next() == "effect " + std::to_string(i));
+  }
+  for (const auto* expected : {"missed 0", "missed 8", "effect 9", "effect 10"})
+    CHECK(stalled.next() == expected);
+}
+
+TEST_CASE("A stale read at a lone host does not wait for a timer that is due within its bound") {
+  lease_nodes two{2};
+  two.adjust = [](node_config& config) { config.reads = {read_policy::kind::stale, 1h}; };
+  two.start(0);
+  two.start(1);
+  const auto left = two.leader() + 1;
+  const auto at = two.call(left, hold{"short", 1000});
+  REQUIRE(at.engaged());
+  REQUIRE(two.call(left, hold{"long", 3'600'000}).engaged());
+  REQUIRE(eventually([&] { return two.call(left, is_held{"long"}) == true; }));
+  two.nodes[left - 1].reset();
+  REQUIRE(eventually([&] { return two[left].state().machine_time > (*at + 1s).time_since_epoch() / 1us; }));
+  CHECK(two.call(left, is_held{"long"}) == true);
+}
+
+TEST_CASE("G1 to G11: effects, timers, watches and reads at any host keep their promises in the simulator, under all "
+          "faults") {
   be_quiet();
   lease_workload::totals counted;
   over_seeds(15, [&](std::uint64_t seed) {

@@ -3,6 +3,8 @@
 #include "actors/shards/group/host.hpp"
 #include "actors/shards/migration/mover.hpp"
 #include "actors/shards/routing/router.hpp"
+#include "messages/single_entry.hpp"
+#include "messages/unfinished_query.hpp"
 
 #include <doctest/doctest.h>
 
@@ -20,7 +22,12 @@ struct diary final : state_machine {
     return 1;
   }
   void query(std::string_view /*content*/, answer_list& answers) override { answers.add(text); }
-  std::unique_ptr<state_view> save() override { return view_of(text); }
+  std::unique_ptr<state_view> save() override {
+    struct broken_view final : state_view {
+      std::string next_chunk() override { throw std::range_error{"a broken view"}; }
+    };
+    return text.starts_with("break") ? std::make_unique<broken_view>() : view_of(text);
+  }
   void load(chunk_source& chunks) override { text = read_all(chunks); }
   [[nodiscard]] std::optional<std::uint64_t> state_hash() const override { return crc32c(text); }
   std::unique_ptr<state_machine> fork() override { return std::make_unique<diary>(*this); }
@@ -244,6 +251,15 @@ TEST_CASE_FIXTURE(two_groups,
   CHECK(late.orders.at(0).into.expired());
   late.deliver(0);
   CHECK(late.machine->state_hash() == second.machine.state_hash());
+}
+
+TEST_CASE_FIXTURE(two_groups, "An export whose view throws ends its node, because a retry would skip a chunk") {
+  first.write("break", 2);
+  std::string query;
+  put_query_header(query, {operation_kind::read_remains});
+  put_step(query, {.move = 2});
+  query_workload<awaiting> queries{single_entry(entry_kind::command, query), {}};
+  CHECK_THROWS_AS(static_cast<void>(queries.advance(first.machine)), unfinished_query);
 }
 
 } // namespace troupe::sharding::host_test

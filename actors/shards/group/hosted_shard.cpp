@@ -4,6 +4,8 @@
 #include "messages/feature_level.hpp"
 #include "messages/features.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/program_version.hpp"
+#include "messages/unfinished_query.hpp"
 
 #include <optional>
 #include <stdexcept>
@@ -312,7 +314,7 @@ void hosted_shard::replay_command(std::int64_t time, std::string_view content) {
   execute(time, content, account, dropped, false);
 }
 
-move_report hosted_shard::read(operation_kind kind, const move_step& asked) {
+move_report hosted_shard::read(operation_kind kind, const move_step& asked) try {
   auto found = report();
   found.is_built = !is_being_built();
   if (kind == operation_kind::read_part && export_ && asked.move == move_ && asked.attempt == attempt_)
@@ -320,6 +322,8 @@ move_report hosted_shard::read(operation_kind kind, const move_step& asked) {
   if (kind == operation_kind::read_remains && machine_)
     read_remains(asked, found);
   return found;
+} catch (...) {
+  throw unfinished_query{current_exception_text()};
 }
 
 // The group applies nothing any more, so the view needs no entry.

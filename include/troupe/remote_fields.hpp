@@ -1,0 +1,69 @@
+/// \file
+/// Lets CAF send `std::optional` and `std::variant` to other processes. A remote client needs only this header.
+#pragma once
+
+#include "troupe/inspection.hpp"
+
+#include <caf/deserializer.hpp>
+#include <caf/sec.hpp>
+#include <caf/serializer.hpp>
+
+#include <cstdint>
+#include <optional>
+#include <stdexcept>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+namespace troupe::typed_parts {
+
+template <class F>
+concept caf_processor = std::is_base_of_v<caf::serializer, F> || std::is_base_of_v<caf::deserializer, F>;
+
+template <class T>
+concept optional_or_variant = is_instance<T, std::optional> || is_instance<T, std::variant>;
+
+template <class F, class T>
+caf::error inspect_remotely(F& f, std::optional<T>& x) {
+  bool is_present = x.has_value();
+  if (auto failure = f(is_present))
+    return failure;
+  if constexpr (F::writes_state)
+    is_present ? static_cast<void>(x.emplace()) : x.reset();
+  return is_present ? f(*x) : caf::error{};
+}
+
+template <class F, class... Ts>
+caf::error inspect_remotely(F& f, std::variant<Ts...>& x) {
+  auto which = static_cast<std::uint16_t>(x.index());
+  if (auto failure = f(which))
+    return failure;
+  if (which >= sizeof...(Ts))
+    return caf::make_error(caf::sec::invalid_argument);
+  if constexpr (F::writes_state)
+    choose_alternative(x, which, std::index_sequence_for<Ts...>{});
+  return std::visit([&f](auto& each) { return f(each); }, x);
+}
+
+/// Throws if CAF cannot send the `T` in `bytes`. Its serializer garbles a NaN, and never returns from an infinity.
+template <class T>
+void require_sendable(std::string_view bytes) {
+  T x{};
+  inspector<false> in{bytes, false};
+  in.value(x);
+  if (in.has_special_number())
+    throw std::runtime_error{"CAF cannot send an infinity, a NaN or a subnormal number. Send its bits as an integer"};
+}
+
+} // namespace troupe::typed_parts
+
+namespace caf {
+
+/// Both parameters are generic, so that a program's own overload takes precedence.
+template <troupe::typed_parts::caf_processor F, troupe::typed_parts::optional_or_variant T>
+error inspect(F& f, T& x) {
+  return troupe::typed_parts::inspect_remotely(f, x);
+}
+
+} // namespace caf
