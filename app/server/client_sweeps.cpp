@@ -1,5 +1,6 @@
 #include "app/server/client_sweeps.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -31,6 +32,8 @@ void client_sweeps::resume() {
     update_logins();
   if (next_idle_)
     resume_idle();
+  if (next_socket_)
+    resume_sockets();
 }
 
 void client_sweeps::update_logins() {
@@ -67,6 +70,36 @@ void client_sweeps::resume_idle() {
   });
   if (!next_idle_)
     schedule_idle_check();
+}
+
+// The registry's bounds see only what the process holds. Thousands of small backlogs fit into the sockets alone.
+// A socket is full at half the average excess, since the kernel also charges its own overhead.
+void client_sweeps::close_full_sockets() {
+  constexpr std::int64_t least_bytes = 8 << 10;
+  const auto& system = node_.guard.measured();
+  const auto excess = system.sockets - system.reserve() / 4;
+  if (next_socket_ || excess <= 0 || !node_.guard.has_reached(shortage::clients))
+    return;
+  // Half is enough for now. So overhead, or a measurement from before the last walk, rarely leads to the second one.
+  excess_socket_bytes_ = excess / 2;
+  full_socket_bytes_ = std::max(excess / static_cast<std::int64_t>(2 * clients_.size() + 1), least_bytes);
+  counts_input_ = false;
+  resume_sockets();
+}
+
+// Clients that do not read go first. One with unread input may only have a long pipeline.
+void client_sweeps::resume_sockets() {
+  next_socket_ = walk(next_socket_.value_or(0), [this](std::uint64_t id) {
+    auto& one = *clients_.find(id);
+    const auto bytes =
+        excess_socket_bytes_ > 0 ? gauges_.socket_bytes(one.socket, counts_input_ && !one.is_reading) : 0;
+    if (bytes < full_socket_bytes_)
+      return;
+    excess_socket_bytes_ -= bytes;
+    clients_.close(one, "its socket is full, and the node is short of memory");
+  });
+  if (!next_socket_ && excess_socket_bytes_ > 0 && !std::exchange(counts_input_, true))
+    next_socket_ = 0;
 }
 
 } // namespace troupe::resp

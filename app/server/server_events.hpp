@@ -198,6 +198,8 @@ public:
   [[nodiscard]] virtual std::int64_t unix_microseconds() const = 0;
   /// Returns whether the client has sent bytes that nobody has read yet.
   [[nodiscard]] virtual bool has_unread_input(std::uint64_t line) const = 0;
+  /// Returns the unsent bytes that the kernel holds for the client, and on request the unread ones with them.
+  [[nodiscard]] virtual std::int64_t socket_bytes(std::uint64_t /*line*/, bool /*with_input*/) const { return 0; }
   /// Returns how long the event loop's turn has lasted.
   [[nodiscard]] virtual duration turn_time() const { return {}; }
   [[nodiscard]] virtual system_memory measure_memory() const { return {}; }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/server/gateway.hpp"
+#include "app/server/socket_buffers.hpp"
 
 #include <unordered_map>
 
@@ -46,6 +47,7 @@ protected:
     case socket_order::read_little: return socket.read_little(true);
     case socket_order::read_much: return socket.read_little(false);
     case socket_order::end_output: return socket.end_output();
+    case socket_order::drop_at_close: return drop_unsent_at_close(socket.descriptor());
     case socket_order::close: streams_.erase(found); return socket.close();
     case socket_order::write:
       socket.output().insert(socket.output().end(), bytes.begin(), bytes.end());

@@ -5,11 +5,11 @@
 #include "app/node/process_memory.hpp"
 #include "app/node/spare_memory.hpp"
 #include "app/server/socket_actor.hpp"
+#include "app/server/socket_buffers.hpp"
 #include "app/server/unix_socket.hpp"
 #include "messages/phrases.hpp"
 
 #include <netinet/in.h>
-#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -157,6 +157,7 @@ private:
 
   void add_tcp_client(line& added) {
     notice_vanished(added.descriptor, options_.vanished_after);
+    bound_unsent_output(added.descriptor);
     if (added.has_tls = options_.tls != tls_mode::off; added.has_tls) {
       ++tls_lines_;
       order({socket_order::start_tls, last_client_});
@@ -269,8 +270,12 @@ private:
 
   // A socket actor may have closed the descriptor. The answer is arbitrary then, and `lost` is on its way.
   [[nodiscard]] bool has_unread_input(std::uint64_t id) const override {
-    int bytes = 0;
-    return ::ioctl(lines_.at(id).descriptor, FIONREAD, &bytes) == 0 && bytes > 0;
+    return unread_bytes_in(lines_.at(id).descriptor) > 0;
+  }
+
+  [[nodiscard]] std::int64_t socket_bytes(std::uint64_t id, bool with_input) const override {
+    const int socket = lines_.contains(id) ? lines_.at(id).descriptor : -1;
+    return unsent_bytes_in(socket) + (with_input ? unread_bytes_in(socket) : 0);
   }
 
   [[nodiscard]] duration turn_time() const override { return loop().its_sockets().turn_time(); }
@@ -324,7 +329,11 @@ private:
     order({how.is_little ? socket_order::read_little : socket_order::read_much, how.line});
   }
 
-  void execute(action::close which) override { close_line(which.line); }
+  void execute(action::close which) override {
+    if (!which.why.empty() && server_.node().guard.measured().sockets > 0)
+      order({socket_order::drop_at_close, which.line});
+    close_line(which.line);
+  }
 
   /// What the client still sends is read and dropped for a while (`server_limits::lingers`).
   void execute(action::last_reply to) override {
@@ -345,7 +354,7 @@ private:
   instant parts_until_;
   std::unordered_map<std::uint64_t, line> lines_;
   mutable heap_trimmer trimmer_;
-  mutable std::uint64_t resident_bound_ = 0;
+  mutable resident_bound resident_bound_;
   mutable instant reads_bound_at_ = instant::min();
   std::size_t tls_lines_ = 0;
   std::uint64_t last_client_ = 0;

@@ -22,6 +22,7 @@ struct socket_order {
     read_little,
     read_much,
     end_output,
+    drop_at_close, ///< The close then frees the kernel's unsent bytes, and resets the connection.
     close
   } what;
   std::uint64_t client;
