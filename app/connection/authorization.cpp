@@ -1,6 +1,7 @@
 #include "app/connection/authorization.hpp"
 
 #include "app/commands/limit_errors.hpp"
+#include "app/kv/cluster_settings.hpp"
 #include "app/node/client_reports.hpp"
 
 namespace troupe::resp {
@@ -167,11 +168,16 @@ dispatch_result log_and_deny(const connection_call& c, const denial& denied) {
   return deny(c, denied.error_for(connection.client.as.user, connection.node.coming_level()));
 }
 
+/// Programs turn keyspace events on when they start, from whatever host they run on.
+bool sets_only_keyspace_events(const connection_call& c) {
+  return c.row.name == "config|set" && c.size() == 4 && c.is(2, kv::cluster_settings::events_name);
+}
+
 /// Administration has rules beyond the user's permissions.
 std::optional<dispatch_result> authorize_administration(const connection_call& c) {
   auto& connection = c.connection;
   const bool is_loopback = connection.client.who.origin.is_loopback;
-  if (connection.client.as.user == users::default_user && !is_loopback)
+  if (connection.client.as.user == users::default_user && !is_loopback && !sets_only_keyspace_events(c))
     return log_and_deny(c, loopback_denial(c.row));
   const auto allowed = connection.node.settings.value_of("enable-debug-command");
   if (!c.row.has(debugging) || allowed == "yes" || (allowed == "local" && is_loopback))
