@@ -44,6 +44,9 @@ log_clock::output log_clock::step(const context& leader, instant now) {
 }
 
 // A later jump would expire keys early, so commands wait for the best start that is near.
+// For example, a new leader's clock shows 11:00, and both followers' show 12:00. Suppose it started at 11:00.
+// A key with ten minutes to live would expire when their reports move log time to 12:00. So it awaits them first.
+// Log time never starts before the last entry's time.
 bool log_clock::set(const context& leader, instant now) {
   if ((may_have_offset_ && !leader.knows_offset)
       || (!agreed_ && leader.may_wait && !clocks.is_complete(leader.members, now)))

@@ -161,7 +161,8 @@ TEST_CASE("The help lists the words of a setting that takes one of a few, and so
     std::string accepted;
   };
   const std::vector<row> rows{
-      {"node", "--log-level", "trace|debug|info|warn|critical|off", "trace, debug, info, warn, critical or off"},
+      {"node", "--log-level", "trace|debug|info|warn|warning|error|critical|off",
+       "trace, debug, info, warn, warning, error, critical or off"},
       {"status", "--output", "table|json", "table or json"},
   };
   const made_up_world world;

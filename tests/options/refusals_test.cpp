@@ -53,7 +53,7 @@ std::vector<std::string> bad_samples(const setting& of) {
   if (of.name == "cluster" || of.name == "name" || of.name == "sentinel-name")
     return {"", "two words", "a/b", "a,b", "\"quoted", "\x1b[31mred", std::string(65, 'a'), "caf\xc3\xa9"};
   if (of.name == "log-level")
-    return {"", "INFO", "verbose", "error ", "1"};
+    return {"", "INFO", "verbose", "errors", "1"};
   if (of.name == "output" || of.name == "log-format")
     return {"", "JSON", "xml", "json,table"};
   if (of.name == "max-memory-policy")

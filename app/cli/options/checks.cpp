@@ -35,7 +35,8 @@ void check_addresses(const node_settings& node, const std::vector<resolved_value
   auto refuse = [&](std::string_view name, const endpoint& address) {
     wrong.push_back(said(values, name) + ": " + to_string(address) + " is not loopback, and "
                     + (name.ends_with("client")
-                           ? "anybody there could be a client; accepted: --password-file, --tls-auth-clients"
+                           ? "anybody there could be a client; accepted: --password-file, --tls-auth-clients, a password in "
+                             "TROUPE_REQUIREPASS"
                            : "anybody there could be a member; accepted: --tls require (see troupe cert --help)")
                     + ", a loopback address, or --insecure on a network that only friends can reach");
   };

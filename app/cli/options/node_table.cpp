@@ -345,7 +345,9 @@ void add_client_access(std::vector<setting>& table) {
 void add_timing(std::vector<setting>& table) {
   const std::string section = "Timing";
   const timing usual;
-  table.push_back(a_duration(named("heartbeat", section, "How often a leader says that it lives."), usual.heartbeat,
+  table.push_back(a_duration(named("heartbeat", section,
+                                   "How often a leader sends to a follower that gets no entries. Raise it together "
+                                   "with --election-timeout."), usual.heartbeat,
                              1ms, 60s,
                              [](program_options& options) -> duration& { return times_of(options).heartbeat; }));
 
@@ -367,7 +369,9 @@ void add_timing(std::vector<setting>& table) {
   table.push_back(std::move(election));
 
   table.push_back(a_duration(
-      named("commit-notice", section, "How long a commit index waits, at most, for a message that carries it along."),
+      named("commit-notice", section,
+            "The longest time that a new commit index waits for a message to a follower. Lower it to wake a busy "
+            "follower's subscribers sooner, with more messages."),
       usual.commit_notice, 100us, 1s,
       [](program_options& options) -> duration& { return times_of(options).commit_notice; }));
   table.push_back(a_duration(
@@ -389,8 +393,8 @@ void add_timing(std::vector<setting>& table) {
       resp::usual_batch_wait, 0us, 1s,
       [](program_options& options) -> duration& { return node_of(options).batch_wait; }));
   table.push_back(a_duration(named("client-deadline", section,
-                                   "When a read that cannot be confirmed, or a command passed to a leader that does "
-                                   "not answer, ends with an error."),
+                                   "How long a command or read waits for a leader's reply before it gets an error. "
+                                   "Keep it above the time of a failover."),
                              peer_options{}.client_deadline, 10ms, 600s, [](program_options& options) -> duration& {
                                return node_of(options).peer.client_deadline;
                              }));
@@ -415,7 +419,7 @@ void add_event_loop(std::vector<setting>& table) {
                           0, 0, 16,
                           [](program_options& options) -> std::uint64_t& { return node_of(options).io_threads; }));
   table.push_back(a_choice(named("applier", section,
-                                 "Where commands are carried out: on the event loop, or on a thread of their own. A "
+                                 "Where commands are executed: on the event loop, or on a thread of their own. A "
                                  "thread pays when commands compute much and a core is free."),
                            {"loop", "thread"}, "loop", [](program_options& options, std::string_view word) {
                              node_of(options).has_applier_thread = word == "thread";
@@ -423,7 +427,7 @@ void add_event_loop(std::vector<setting>& table) {
 }
 
 void add_peer_bounds(std::vector<setting>& table) {
-  const std::string section = "Bounds of the peer (what exceeds one is refused at once)";
+  const std::string section = "Bounds of replication";
   const bounds usual = usual_bounds();
   auto size = [&](const char* name, const char* help, std::size_t bounds::*member, std::uint64_t most) {
     table.push_back(a_size(named(name, section, help), usual.*member, 1_KiB, most, limit(member)));
@@ -431,52 +435,100 @@ void add_peer_bounds(std::vector<setting>& table) {
   auto count = [&](const char* name, const char* help, std::size_t bounds::*member) {
     table.push_back(a_count(named(name, section, help), usual.*member, 1, 100'000'000, limit(member)));
   };
-  size("max-uncommitted", "Accepted by a leader and not yet committed.", &bounds::uncommitted_bytes, 16_GiB);
-  size("max-request", "Entries in one AppendEntries request, in bytes.", &bounds::request_bytes, largest_message);
-  count("max-request-entries", "Entries in one AppendEntries request.", &bounds::request_entries);
-  size("max-in-flight", "Sent to one follower and not answered, in bytes.", &bounds::in_flight_bytes, 1_GiB);
-  count("max-in-flight-entries", "Sent to one follower and not answered, in entries.", &bounds::in_flight_entries);
-  count("max-in-flight-requests", "Sent to one follower and not answered, in requests.", &bounds::in_flight_requests);
-  size("max-snapshot-piece", "One piece of a snapshot on its way to a follower.", &bounds::snapshot_piece_bytes,
+  size("max-uncommitted",
+       "The bytes that a leader may have accepted and not yet committed. Further writes get BUSY. Raise it for "
+       "bursts of large values.",
+       &bounds::uncommitted_bytes, 16_GiB);
+  size("max-request",
+       "The bytes of entries in one AppendEntries request. Lower it for thin links.",
+       &bounds::request_bytes, largest_message);
+  count("max-request-entries",
+        "The number of entries in one AppendEntries request. Lower it for shorter pauses at a follower that catches "
+        "up.",
+        &bounds::request_entries);
+  size("max-in-flight",
+       "The bytes that a leader sends to one follower before it waits for a reply. Raise it for fast links to far "
+       "nodes.",
+       &bounds::in_flight_bytes, 1_GiB);
+  count("max-in-flight-entries",
+        "The entries that a leader sends to one follower before it waits for a reply. Raise it for many small "
+        "writes to far nodes.",
+        &bounds::in_flight_entries);
+  count("max-in-flight-requests",
+        "The requests that a leader sends to one follower before it waits for a reply. Raise it for far nodes.",
+        &bounds::in_flight_requests);
+  size("max-snapshot-piece",
+       "The largest piece in which a snapshot goes to a follower. Pieces shrink on thin links by themselves, so "
+       "this seldom needs a change.",
+       &bounds::snapshot_piece_bytes,
        largest_message);
-  size("log-window", "The newest part of the log, kept in memory.", &bounds::log_window_bytes, 16_GiB);
-  size("apply-backlog", "Committed and not yet applied.", &bounds::apply_backlog_bytes, 16_GiB);
-  size("max-proposal", "One command.", &bounds::proposal_bytes, largest_message);
-  count("max-waiting-reads", "Reads accepted and not yet answered.", &bounds::waiting_reads);
-  size("max-waiting-read-bytes", "Reads that no quorum has confirmed yet.", &bounds::waiting_read_bytes, 16_GiB);
-  size("max-forwarded", "Passed on to the leader and not yet answered.", &bounds::forwarded_bytes, 16_GiB);
+  size("log-window",
+       "How much of the newest log stays in memory; the rest is read from disk. Lower it to save memory.",
+       &bounds::log_window_bytes, 16_GiB);
+  size("apply-backlog",
+       "The bytes of committed entries that queue at the applier; further ones wait in the log. Lower it to save "
+       "memory.",
+       &bounds::apply_backlog_bytes, 16_GiB);
+  size("max-proposal",
+       "The size of the largest command or transaction, encoded. A larger one is refused. Raise it with "
+       "--max-command-size.",
+       &bounds::proposal_bytes, largest_message);
+  count("max-waiting-reads",
+        "How many batches of reads may wait for their replies. Further ones get BUSY. It seldom needs a change.",
+        &bounds::waiting_reads);
+  size("max-waiting-read-bytes",
+       "The bytes of reads that may wait for a quorum. Further ones get BUSY. Raise it for reads with very many "
+       "keys.",
+       &bounds::waiting_read_bytes, 16_GiB);
+  size("max-forwarded",
+       "The bytes that a follower may have forwarded to the leader without a reply. Further commands get BUSY. "
+       "Raise it for bursts of large values.",
+       &bounds::forwarded_bytes, 16_GiB);
 }
 
 void add_storage(std::vector<setting>& table) {
   const std::string section = "Storage";
   const snapshot_policy usual;
-  table.push_back(a_size(named("segment-size", section, "One file of the log."), 64_MiB, 4_KiB, 1_GiB,
+  table.push_back(a_size(named("segment-size", section,
+                               "The size of one file of the log. Lower it on a small disk."), 64_MiB, 4_KiB, 1_GiB,
                          [](program_options& options) -> std::uint64_t& { return node_of(options).segment_bytes; }));
   auto policy = [](std::size_t snapshot_policy::*member) -> place<std::uint64_t> {
     return [member](program_options& options) -> std::uint64_t& { return node_of(options).peer.snapshots.*member; };
   };
   table.push_back(a_size(
-      named("snapshot-log-size", section, "A snapshot is taken when the log behind the newest one is this long,"),
+      named("snapshot-log-size", section,
+            "A snapshot is due when this much log follows the newest one, and --snapshot-ratio is met. Lower it for "
+            "less disk space and faster restarts."),
       usual.log_bytes, 1_KiB, 1024_GiB, policy(&snapshot_policy::log_bytes)));
   table.push_back(a_count(
-      named("snapshot-log-entries", section, "or has this many entries, or was slow to apply,"), usual.log_entries, 1,
+      named("snapshot-log-entries", section,
+            "A snapshot is due when this many entries follow the newest one, and --snapshot-ratio is met. Entries "
+            "that are slow to apply bring it on sooner. Lower it for faster restarts."), usual.log_entries, 1,
       1'000'000'000'000,
       [](program_options& options) -> std::uint64_t& { return node_of(options).peer.snapshots.log_entries; }));
   table.push_back(
-      a_count(named("snapshot-ratio", section, "and is at least this many percent of the newest snapshot's size;"),
+      a_count(named("snapshot-ratio", section,
+                    "A snapshot waits until the log after the newest one has this many percent of that one's size. "
+                    "Raise it to write large data less often."),
               usual.ratio_percent, 0, 10'000, policy(&snapshot_policy::ratio_percent)));
-  table.push_back(a_size(named("snapshot-max-log", section, "in any case when it is this long."), usual.most_log_bytes,
+  table.push_back(a_size(named("snapshot-max-log", section,
+                               "A snapshot is due when this much log follows the newest one, whatever "
+                               "--snapshot-ratio is. Lower it to bound the log of large data."), usual.most_log_bytes,
                          1_KiB, 1024_GiB, policy(&snapshot_policy::most_log_bytes)));
   table.push_back(a_count(named("trailing-entries", section,
-                                "Entries kept in the log though a snapshot stands for them, so that a follower that is "
-                                "a little slow needs none."),
+                                "How many entries stay in the log though a snapshot covers them. Raise it if "
+                                "followers need snapshots after short pauses."),
                           usual.trailing_entries, 0, 1'000'000'000'000, [](program_options& options) -> std::uint64_t& {
                             return node_of(options).peer.snapshots.trailing_entries;
                           }));
-  table.push_back(a_count(named("snapshots-kept", section, "Snapshots kept; the log goes back to the oldest of them."),
+  table.push_back(a_count(named("snapshots-kept", section,
+                                "How many snapshots stay on disk, with the log back to the oldest. 1 saves space, "
+                                "but leaves no fallback for a damaged one."),
                           usual.kept, 1, 100, policy(&snapshot_policy::kept)));
   table.push_back(a_count(
-      named("state-hash-entries", section, "Replicas compare checksums of their states each so many entries; 0 never."),
+      named("state-hash-entries", section,
+            "Replicas compare checksums of their states once in this many entries; 0: never. Lower it to find a "
+            "difference sooner."),
       peer_options{}.state_hash_entries, 0, 1'000'000'000'000,
       [](program_options& options) -> std::uint64_t& { return node_of(options).peer.state_hash_entries; }));
 }
@@ -491,14 +543,29 @@ void add_client_bounds(std::vector<setting>& table) {
   auto size = [&](const char* name, const char* help, std::size_t limits::*member) {
     table.push_back(a_size(named(name, section, help), usual.*member, 64, 1_GiB, limit(member)));
   };
-  table.push_back(a_count(named("max-clients", section, "Connections at a time; one more is told so and closed."),
+  table.push_back(a_count(named("max-clients", section,
+                                "How many clients may be connected. One more gets an error, and is closed. Raise it "
+                                "with ulimit -n."),
                           10'000, 1, 1'000'000,
                           [](program_options& options) -> std::uint64_t& { return node_of(options).max_clients; }));
-  count("max-args", "Arguments of one command; more closes the connection.", &limits::arguments);
-  size("max-argument-size", "One argument; a larger one closes the connection.", &limits::argument_bytes);
-  size("max-command-size", "All arguments of one command; more closes the connection.", &limits::command_bytes);
-  size("max-inline", "A command typed as a plain line; a longer one closes the connection.", &limits::inline_bytes);
-  count("max-pipeline", "Commands of one connection that wait for their answer; with more it is not read from.",
+  count("max-args",
+        "How many arguments a command may have. More close the connection. Raise it for very long MSETs or SADDs.",
+        &limits::arguments);
+  size("max-argument-size",
+       "The size of the largest key or value in a command. A larger one closes the connection. Lower it to keep "
+       "large values out.",
+       &limits::argument_bytes);
+  size("max-command-size",
+       "The size of all arguments of a command together. More closes the connection. Keep it above "
+       "--max-argument-size.",
+       &limits::command_bytes);
+  size("max-inline",
+       "The length of a command that is typed as a plain line. A longer one closes the connection. Client libraries "
+       "send none.",
+       &limits::inline_bytes);
+  count("max-pipeline",
+        "How many commands of one connection may wait for replies; then the node stops reading it. Raise it for "
+        "bulk loads with far nodes.",
         &limits::pipeline);
   table.push_back(a_size(named("upload-rate", section,
                                "Bytes a second, at least 1MiB, at which each value over 1 MiB is replicated while other "
@@ -508,12 +575,17 @@ void add_client_bounds(std::vector<setting>& table) {
                                "Bytes a second for each value over 1 MiB, while other clients use this node. It holds "
                                "for values that clients send, and for replies. At least 1MiB."),
                          usual.transfer_rate, 1_MiB, 1024_GiB, limit(&limits::transfer_rate)));
-  size("output-pause", "Answers a client has not fetched; with more its next commands wait until it reads.",
+  size("output-pause",
+       "A client's next commands wait while it has this much of unread replies. Raise it for long pipelines of "
+       "reads with far nodes.",
        &limits::output_pause_bytes);
-  size("max-output", "Answers a client has not fetched; with more its connection is closed.", &limits::output_bytes);
+  size("max-output",
+       "A client is closed once it has this much of unread replies and messages. Raise it for subscribers that "
+       "pause.",
+       &limits::output_bytes);
   table.push_back(a_size(named("max-output-all", section,
-                               "Answers all clients together have not fetched; with more the connection that has most "
-                               "of them is closed."),
+                               "The unread replies of all clients together. Beyond it, the client with most is "
+                               "closed. Lower it to save memory."),
                          resp::gateway_limits{}.output_bytes, 64, 1024_GiB,
                          [](program_options& options) -> std::uint64_t& { return node_of(options).max_output_all; }));
   gather_limits usual_gathering;
@@ -524,28 +596,35 @@ void add_client_bounds(std::vector<setting>& table) {
                [member](program_options& options) -> std::uint64_t& { return node_of(options).gather.*member; }));
   };
   table.push_back(a_size(named("max-input-all", section,
-                               "Commands of all clients that are not whole yet or wait for earlier ones; beyond it the "
-                               "connection that holds most is answered BUSY and closed."),
+                               "The bytes of all clients' commands that are incomplete or wait for earlier ones. "
+                               "Beyond it, the client with most gets BUSY, and is closed. Raise it for many uploads "
+                               "at once."),
                          resp::gateway_limits{}.input_bytes, 64_KiB, 1024_GiB,
                          [](program_options& options) -> std::uint64_t& { return node_of(options).max_input_all; }));
   table.push_back(a_duration(
       named("client-keepalive", section,
-            "When a client whose machine does not answer, or that leaves answers unread, is "
-            "taken for gone and its connection closed."),
+            "A client is closed once its machine has been silent, or has taken no replies, for this long. Raise it "
+            "for clients that pause."),
       120s, 3s, 24h, [](program_options& options) -> duration& { return node_of(options).client_vanished_after; }));
-  gathered("batch-size", "Commands of all clients are handed to the peer in batches of about this much.",
+  gathered("batch-size",
+           "The size at which a batch of clients' commands is full. Lower it for shorter pauses under bulk loads.",
            &gather_limits::lot_bytes, largest_message);
   table.back().former_name = "lot-size";
-  gathered("max-gathered", "Commands of all clients that wait for the peer; beyond it they are answered BUSY.",
+  gathered("max-gathered",
+           "The bytes of all clients' commands that may wait for a batch. Further ones get BUSY. Raise it for "
+           "larger bursts.",
            &gather_limits::waiting_bytes, 16_GiB);
   gathered("max-unanswered",
-           "Commands of all clients that are not answered yet, each counted with 128 bytes more than it has; beyond it "
-           "they are answered BUSY.",
+           "The bytes of all clients' commands without a reply yet, and 128 more for each. Further ones get BUSY. "
+           "Lower it to save memory.",
            &gather_limits::unanswered_bytes, 1024_GiB);
-  gathered("batch-answers", "A batch of commands is closed when its answers are expected to take this much.",
+  gathered("batch-answers",
+           "The expected size of replies at which a batch is full. Lower it for shorter pauses beside large reads.",
            &gather_limits::lot_answer_bytes, 1_GiB);
   table.back().former_name = "lot-answers";
-  gathered("max-answers", "Answers expected to all commands under way; beyond it the next reads wait.",
+  gathered("max-answers",
+           "The expected size of the replies to all commands under way. Further reads wait. Lower it to save "
+           "memory.",
            &gather_limits::answer_bytes, 1024_GiB);
 }
 
@@ -565,8 +644,9 @@ std::vector<setting> node_table() {
   add_sentinel(table);
   add_client_bounds(table);
   auto level = a_choice(named("log-level", "Logging (to stderr)",
-                              "What is worth a line. SIGHUP has it taken from a file that has changed."),
-                        {"trace", "debug", "info", "warn", "critical", "off"}, "info",
+                              "The least important events that are logged. Use debug to trace a fault. SIGHUP "
+                              "reloads it from the TOML file."),
+                        {"trace", "debug", "info", "warn", "warning", "error", "critical", "off"}, "info",
                         [](program_options& options, std::string_view word) { node_of(options).log_level = word; });
   level.is_reloadable = true;
   table.push_back(std::move(level));
