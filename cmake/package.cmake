@@ -21,9 +21,10 @@ endfunction()
 if(TROUPE_PROGRAM)
   # These have their places on a Debian machine. Only the package brings them, not `cmake --install`.
   install(FILES ${packaging}/troupe.service ${packaging}/troupe-backup.service ${packaging}/troupe-backup.timer
-          DESTINATION /lib/systemd/system COMPONENT service EXCLUDE_FROM_ALL)
-  install(FILES ${packaging}/node.toml ${packaging}/backup.toml DESTINATION /etc/troupe
-          PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ COMPONENT service EXCLUDE_FROM_ALL)
+          DESTINATION /usr/lib/systemd/system COMPONENT service EXCLUDE_FROM_ALL)
+  install(FILES ${packaging}/node.toml ${packaging}/backup.toml DESTINATION /usr/share/troupe COMPONENT service
+          EXCLUDE_FROM_ALL)
+  install(DIRECTORY DESTINATION /etc/troupe COMPONENT service EXCLUDE_FROM_ALL)
   install(FILES ${packaging}/sysusers.conf DESTINATION /usr/lib/sysusers.d RENAME troupe.conf COMPONENT service
           EXCLUDE_FROM_ALL)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION /usr/share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL
@@ -71,8 +72,8 @@ the disks of a majority; reads are linearizable from any node.")
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_SHLIBDEPS ON)
 # procps has the /bin/kill of the unit's ExecReload.
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS "procps, systemd | systemd-standalone-sysusers")
-set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA ${packaging}/conffiles ${packaging}/postinst ${packaging}/prerm
-    ${packaging}/postrm)
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_RECOMMENDS redis-tools)
+set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA ${packaging}/postinst ${packaging}/prerm ${packaging}/postrm)
 
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libtroupe-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)

@@ -9,12 +9,16 @@ RUN cmake --preset package && cmake --build --preset package --target tarball \
  && mkdir /opt/troupe && tar -xf build/package/troupe-*.tar.gz -C /opt/troupe --strip-components=1
 
 FROM debian:13-slim
+# The user `default` administers only from loopback. So the image brings redis-cli, for docker exec.
+RUN apt-get update && apt-get install -y --no-install-recommends redis-tools && rm -rf /var/lib/apt/lists/*
 COPY --from=build /opt/troupe /opt/troupe
 RUN groupadd --gid 10001 troupe && useradd --uid 10001 --gid 10001 --home-dir /var/lib/troupe troupe \
  && install -d -o troupe -g troupe /var/lib/troupe
 ENV PATH=/opt/troupe/bin:/usr/bin:/bin
 USER 10001:10001
 WORKDIR /var/lib/troupe
+VOLUME /var/lib/troupe
 EXPOSE 6379 7100 8080
 ENTRYPOINT ["troupe"]
-CMD ["--help"]
+# A single node. It starts only with a password (TROUPE_REQUIREPASS), or with TROUPE_INSECURE=true.
+CMD ["node", "--id=1", "--peers=1=127.0.0.1:7100", "--client=0.0.0.0:6379", "--data=/var/lib/troupe"]

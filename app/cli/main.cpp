@@ -15,6 +15,7 @@
 #include "app/cli/sim/sim_command.hpp"
 #include "app/cli/standard_streams.hpp"
 #include "app/cli/status_command.hpp"
+#include "app/cli/stop_signals.hpp"
 #include "app/cli/transfer_command.hpp"
 #include "app/cli/upgrade_command.hpp"
 
@@ -50,6 +51,7 @@ int checked_exit(exit_code code, exit_code if_lost = exit_code::failed) {
 
 int main(int argc, char** argv) {
   reserve_standard_streams();
+  end_on_signals_as_init();
   // A client that hangs up must not end a node.
   std::signal(SIGPIPE, SIG_IGN);
   const std::vector<std::string> arguments{argv + 1, argv + argc};

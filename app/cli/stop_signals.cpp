@@ -60,4 +60,10 @@ void stop_signals::let_go() {
   ::pthread_sigmask(SIG_UNBLOCK, &wanted, nullptr);
 }
 
+void end_on_signals_as_init() {
+  if (::getpid() == 1)
+    for (const int each : {SIGINT, SIGTERM})
+      std::signal(each, [](int number) { ::_exit(128 + number); });
+}
+
 } // namespace troupe

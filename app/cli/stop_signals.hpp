@@ -45,4 +45,7 @@ private:
   int descriptor_ = -1;
 };
 
+/// Makes SIGINT and SIGTERM end a container's first process, too. The kernel ignores them there, unless it has a handler.
+void end_on_signals_as_init();
+
 } // namespace troupe

@@ -1,5 +1,5 @@
 # A daily backup of the cluster in troupe.yaml, onto a volume of its own. See docs/operate/backup.md.
-# The user `default` administers from loopback only. So first run this command at a node, through kubectl port-forward:
+# The user `default` administers from loopback only. So first run this command in `kubectl exec -it troupe-0 -- redis-cli --askpass`:
 #
 #   ACL SETUSER backup on '>PASSWORD' +troupe|backup
 #
@@ -48,7 +48,9 @@ spec:
                 - backup
                 - --at=troupe-0.troupe-nodes:6379,troupe-1.troupe-nodes:6379,troupe-2.troupe-nodes:6379
                 - --user=backup
-                - --password-file=/etc/troupe/password
+                - --password-file=/etc/troupe/password/password
+                - --tls-ca=/etc/troupe/certificates/ca.crt
+                - --tls-crl=/etc/troupe/certificates/ca.crl
                 - --keep=7
                 - --file=/backups
               securityContext:
@@ -58,7 +60,8 @@ spec:
                   drop: [ALL]
               volumeMounts:
                 - {name: backups, mountPath: /backups}
-                - {name: password, mountPath: /etc/troupe, readOnly: true}
+                - {name: password, mountPath: /etc/troupe/password, readOnly: true}
+                - {name: certificates, mountPath: /etc/troupe/certificates, readOnly: true}
           volumes:
             - name: backups
               persistentVolumeClaim:
@@ -67,3 +70,9 @@ spec:
               secret:
                 secretName: troupe-backup-password
                 defaultMode: 0440
+            - name: certificates
+              secret:
+                secretName: troupe-certificates
+                items: # Not the nodes' keys.
+                  - {key: ca.crt, path: ca.crt}
+                  - {key: ca.crl, path: ca.crl}

@@ -23,12 +23,13 @@ cpack --config "$build/CPackConfig.cmake" -B "$scratch/packages" >"$scratch/cpac
 program=$(ls "$scratch"/packages/troupe_*.deb) development=$(ls "$scratch"/packages/libtroupe-dev_*.deb)
 [[ $(dpkg-deb --field "$program" Depends) == *libcaf-core0.17* ]] || fail "the program's libraries are not among what it depends on"
 [[ $(dpkg-deb --field "$program" Depends) == *procps* ]] || fail "nothing provides the /bin/kill of ExecReload"
+[ "$(dpkg-deb --field "$program" Recommends)" = redis-tools ] || fail "users get no redis-cli"
 said=$(lintian --allow-root --fail-on error "$program" "$development" 2>&1) || fail "lintian: $said"
 [[ $said != *maintainer-script-calls-systemctl* ]] || fail "a script bypasses deb-systemd-invoke: $said"
 
 dpkg_there() {
-  dpkg --root="$machine" --log="$scratch/dpkg.log" --force-script-chrootless --force-depends --force-confold "$@" \
-    >"$scratch/dpkg.out" 2>&1 || fail "$(cat "$scratch/dpkg.out")"
+  dpkg --root="$machine" --log="$scratch/dpkg.log" --force-script-chrootless --force-depends "$@" \
+    </dev/null >"$scratch/dpkg.out" 2>&1 || fail "$(cat "$scratch/dpkg.out")"
 }
 # Only root installs; others unpack, which leaves out the user and the protection of changed settings.
 install_packages() {
@@ -37,6 +38,7 @@ install_packages() {
   elif [ ! -e "$machine/usr" ]; then
     dpkg -x "$program" "$machine"
     dpkg -x "$development" "$machine"
+    install -m 640 "$machine/usr/share/troupe/node.toml" "$machine/etc/troupe/"
   fi
 }
 install_packages
@@ -69,7 +71,7 @@ done
 status=0
 said=$("$troupe" node --config "$settings" 2>&1) || status=$?
 [[ $status == 2 && $said == *"id: not set"* && $said == *"peers: not set"* ]] || fail "without settings, with code $status: $said"
-unit=$machine/lib/systemd/system/troupe.service
+unit=$machine/usr/lib/systemd/system/troupe.service
 grep -q '^RestartPreventExitStatus=2 ' "$unit" || fail "the unit starts a node again that has no settings"
 if command -v systemd-analyze >/dev/null; then
   sed "s|/usr/bin/troupe|$troupe|" "$unit" >"$scratch/troupe.service"
@@ -105,6 +107,8 @@ wait "$node" || fail "the node ended with code $?"
 node=
 
 # Installed again, as by an upgrade, the settings stay as they were written here, and so does the data.
+# Older packages had the settings as a conffile with another text. dpkg must ask nothing about that.
+sed -i "/^Package: troupe\$/a Conffiles:\\n /etc/troupe/node.toml $(md5sum <<<older | cut -c1-32)" "$machine/var/lib/dpkg/status"
 install_packages
 grep -q "^client = \"127.0.0.1:$port\"" "$settings" || fail "an upgrade takes the settings away"
 [ -n "$(ls "$machine/var/lib/troupe")" ] || fail "an upgrade takes the data away"

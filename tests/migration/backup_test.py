@@ -214,6 +214,10 @@ class Sparing(Case):
 
 
 class Verifying(Case):
+    def test_a_backup_of_an_embedded_cluster_is_named_as_such(self):
+        (self.folder / "locks.backup").write_bytes(b"TROUPSNP" + bytes(100))
+        self.troupe("backup", "--verify", "locks.backup").require_end(1, "node::restore")
+
     def test_a_good_file_passes_and_a_damaged_one_fails(self):
         [node] = self.cluster(1)
         node("RPUSH", "list", *range(1000))
@@ -250,12 +254,16 @@ class Shipped(Case):
         self.assertEqual(len(list(self.folder.glob("troupe-*.rdb"))), 1)
 
     def test_the_command_of_the_cron_job_makes_a_backup_as_the_user_that_it_names(self):
-        [node] = self.cluster(1)
+        self.troupe("cert", "init").require_end(0)
+        self.troupe("cert", "node", "--id", 1).require_end(0)
+        [node] = self.cluster(1, "--tls-cert", "certs/node-1.crt", "--tls-key", "certs/node-1.key", "--tls-ca",
+                              "certs/ca.crt", ssl=True, ssl_ca_certs=str(self.folder / "certs/ca.crt"))
         manifest = (PACKAGING / "kubernetes/backup.yaml").read_text()
         node(*re.search(r"ACL SETUSER .*", manifest)[0].replace("'>PASSWORD'", ">secret").split())
         (self.folder / "password").write_text("secret")
         arguments = re.findall(r"- (\S+)", re.search(r"args:\n((?: +- \S+\n)+)", manifest)[1])
-        here = {"--at": node.address, "--password-file": "password", "--file": self.folder}
+        here = {"--at": node.address, "--password-file": "password", "--file": self.folder,
+                "--tls-ca": "certs/ca.crt", "--tls-crl": "certs/ca.crl"}
         for at, each in enumerate(arguments):
             flag = each.partition("=")[0]
             arguments[at] = f"{flag}={here.pop(flag)}" if flag in here else each

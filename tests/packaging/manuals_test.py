@@ -15,7 +15,7 @@ COMPLETED = {
     "troupe member prom": "promote",
     "troupe log ver": "verify",
     "troupe log verify a-fi": "a-file",
-    "troupe node --heartb": "--heartbeat",
+    "troupe node --election-t": "--election-timeout",
     "troupe node --snapshot-ra": "--snapshot-ratio",
     "troupe node --id 1 --log-level de": "debug",
     "troupe node --data a-f": "a-folder",

@@ -1,10 +1,9 @@
 """Unpacks the tarball into a root without Troupe's libraries, and serves there."""
 
-import os
+import platform
 import re
 import shutil
 import subprocess
-from pathlib import Path
 
 import redis
 
@@ -13,11 +12,9 @@ from support import PROGRAM, TOP, Case, enter_namespaces, main, run, until
 
 class Tarball(Case):
     def make_root(self):
-        """Returns the system that SYSTEM_ROOT names, or one of only this machine's glibc and GCC libraries."""
-        if "SYSTEM_ROOT" in os.environ:
-            return Path(os.environ["SYSTEM_ROOT"])
+        """Returns a system of only this machine's glibc and libgcc_s."""
         root = self.dir / "root"
-        for file in re.findall(r"/\S+/(?:ld-|lib(?:c|m|dl|pthread|stdc\+\+|gcc_s)\.so)\S*", run("ldd", PROGRAM)):
+        for file in re.findall(r"/\S+/(?:ld-|lib(?:c|m|dl|pthread|gcc_s)\.so)\S*", run("ldd", PROGRAM)):
             (root / file[1:]).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(file, root / file[1:])
         return root
@@ -49,6 +46,10 @@ class Tarball(Case):
               lambda: "the node does not lead")
         with redis.Redis("127.0.0.1", ssl=True, ssl_ca_certs=root / "opt/certs/ca.crt") as client:
             self.assertEqual(client.eval("redis.call('SET', 'k', 'v') return redis.call('GET', 'k')", 0), b"v")
+
+        if platform.libc_ver()[1] == "2.36":  # A newer system's libraries need its own glibc.
+            needs = run("readelf", "--version-info", tree / "bin/troupe", *(tree / "lib/troupe").iterdir())
+            self.assertEqual(max(map(int, re.findall(r"GLIBC_2\.(\d+)", needs))), 34)
 
         licences = tree / "share/doc/troupe/licences"
         for library in (tree / "lib/troupe").iterdir():

@@ -6,6 +6,9 @@
 #include "messages/disk_space.hpp"
 #include "persistence/data_directory.hpp"
 
+#include <unistd.h>
+
+#include <cerrno>
 #include <csignal>
 #include <filesystem>
 
@@ -46,6 +49,20 @@ std::string with_remedy(const storage_error& fault, const node_settings& setting
   else if (!noted) // The flags name only the founders.
     remedy += ". But if the cluster has grown and still has a leader, see troupe member --help";
   return fault.what() + (". This node needs a sound data directory. " + remedy);
+}
+
+std::string with_remedy(const io_error& fault, const node_settings& settings) {
+  const auto& directory = settings.data_directory;
+  if (fault.number() == EROFS)
+    return fault.what()
+        + (". Mount a writable volume at " + directory + ", or under systemd add it to ReadWritePaths=");
+  if (fault.number() != EACCES)
+    return fault.what();
+  const auto user = std::to_string(::geteuid());
+  return fault.what()
+      + (". This node runs as user " + user + ", who must own " + directory
+         + " and reach it. Make it if it is missing, and as root run chown -R " + user + ':'
+         + std::to_string(::getegid()) + " on it, or on the host's directory that is mounted there");
 }
 
 void retry_while_disk_full(const node_settings& settings, stop_signals& signals,

@@ -14,6 +14,9 @@ namespace troupe {
 /// Returns the message of `fault`. For damage it adds a remedy that this node's cluster can take.
 [[nodiscard]] std::string with_remedy(const storage_error& fault, const node_settings& settings);
 
+/// Returns the message of `fault`. If the node may not use its data directory, it adds a remedy with the user's id.
+[[nodiscard]] std::string with_remedy(const io_error& fault, const node_settings& settings);
+
 /// What outlasts a failed try of a start.
 struct start_tries {
   std::unique_ptr<http::service> web; ///< It reports the full disk between the tries.
