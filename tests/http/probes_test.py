@@ -69,8 +69,8 @@ class Probes(NodesTest):
 
     def test_status_is_that_of_troupe_status_with_traffic(self):
         node, = self.cluster(1)
-        for _ in range(5):
-            node.call("INCR", "secret-key")
+        for _ in range(5):  # A newer redis-py sends commands of its own.
+            subprocess.run(["redis-cli", "-p", str(node.client_port), "INCR", "secret-key"], check=True)
         response = node.expect("/status?ignored=1", 200)
         self.assertEqual(response.headers["Content-Type"], "application/json")
         self.assertNotIn("secret-key", response.text)

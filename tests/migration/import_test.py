@@ -558,6 +558,8 @@ class SourceFailover(Case):
     def test_the_other_masters_tell_that_one_was_replaced(self):
         (masters, _), [node] = redis_cluster(self, "--cluster-node-timeout", 600_000), self.cluster(1, level=3)
         old, new = masters[0], cluster_node(self)
+        if not old.info("redis_version").startswith("7.0."):
+            self.skipTest("a newer Redis spreads CLUSTER FORGET to all nodes, so that cuts no single link")
         for each in masters:
             new("CLUSTER", "MEET", "127.0.0.1", each.port, each.bus)
         wait_for(lambda: new("CLUSTER", "REPLICATE", old("CLUSTER", "MYID")), "the new node")
@@ -842,7 +844,8 @@ class ExpiringFields(Case):
             source("HSET", key, *(word for number in range(size) for word in (number, "v" * 40)))
             source("HEXPIRE", key, 5000, "FIELDS", size // 2, *range(0, size, 2))
             source("HSETEX", key, "EX", 7000, "FIELDS", 1, 1, "5")
-            source("HINCRBYFLOAT", key, 1, 0.5)
+            if not source.info("redis_version").startswith("8.0."):  # It drops the deadline at its replicas.
+                source("HINCRBYFLOAT", key, 1, 0.5)
             source("HGETEX", key, "PERSIST", "FIELDS", 1, 2)
             source("HPEXPIRE", key, 1, "FIELDS", 1, 3)
             return key, size

@@ -13,6 +13,8 @@ import time
 import unittest
 
 import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
 PROGRAM = os.path.abspath(os.environ.get("TROUPE_BIN") or os.environ["TROUPE_PROGRAM"])
 PROGRAMS = pathlib.Path(os.environ["TROUPE_PROGRAM"]).resolve().parent
@@ -21,6 +23,9 @@ PATIENCE = 180
 NEWEST_LEVEL = 5
 PORT_LOCKS = os.open(f"/tmp/troupe-test-ports-{os.getuid()}", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
 own_ports = set()
+# redis-py 6 removes these codes from its errors' texts, where the tests look for them.
+for error_code in "ASK", "TRYAGAIN", "MOVED", "CLUSTERDOWN", "CROSSSLOT", "MASTERDOWN":
+    redis.connection.DefaultParser.EXCEPTION_CLASSES.pop(error_code, None)
 
 
 def free_port():
@@ -100,7 +105,7 @@ class Server(Process):
         """Returns a client whose replies stay as the server sent them."""
         if database not in self.clients:
             self.clients[database] = redis.Redis("127.0.0.1", self.port, database, socket_timeout=PATIENCE,
-                                                 **self.access)
+                                                 retry=Retry(NoBackoff(), 0), **self.access)
             self.clients[database].response_callbacks.clear()
         return self.clients[database]
 

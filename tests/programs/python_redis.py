@@ -12,7 +12,7 @@ import threading
 import time
 
 import redis
-from redis.backoff import ExponentialBackoff
+from redis.backoff import ExponentialBackoff, NoBackoff
 from redis.retry import Retry
 
 
@@ -176,7 +176,8 @@ def take_orders(r):
 
 
 if __name__ == "__main__":
-    store = redis.Redis("127.0.0.1", int(sys.argv[1]), decode_responses=True)
+    # By default, redis-py 6 resends a command whose connection has failed. It may then run twice.
+    store = redis.Redis("127.0.0.1", int(sys.argv[1]), decode_responses=True, retry=Retry(NoBackoff(), 0))
     if sys.argv[2:] == ["through-failures"]:
         take_orders(store)
     else:

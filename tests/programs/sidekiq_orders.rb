@@ -13,9 +13,9 @@ class Shipment
   end
 end
 
-Redis.silence_deprecations = true
+Redis.silence_deprecations = true if Sidekiq::VERSION.to_i < 7
 Sidekiq.logger.level = :warn
-Sidekiq.options[:poll_interval_average] = 0.05
+(Sidekiq::VERSION.to_i < 7 ? Sidekiq.options : Sidekiq.default_configuration)[:poll_interval_average] = 0.05
 
 if $PROGRAM_NAME == __FILE__
   ENV["REDIS_URL"] = "redis://127.0.0.1:#{ARGV.fetch(0)}"

@@ -8,6 +8,7 @@
 
 #include <chrono>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -31,6 +32,15 @@ int connected_to(const std::string& path) {
   return -1;
 }
 
+bool is_installed_redis_7_0() {
+  std::string version(100, ' ');
+  if (auto* output = ::popen("redis-server --version", "r")) {
+    version.resize(std::fread(version.data(), 1, version.size(), output));
+    ::pclose(output);
+  }
+  return version.empty() || version.find(" v=7.0.") != std::string::npos; // A missing one fails the test later.
+}
+
 } // namespace
 
 bool is_oracle_7_2() {
@@ -38,6 +48,8 @@ bool is_oracle_7_2() {
 }
 
 const char* usual_oracle() {
+  if (static const bool is_usable = is_oracle_7_2() || is_installed_redis_7_0(); !is_usable)
+    throw std::runtime_error{"skipped: this test needs Redis 7.0; script/test redis-7.2 compares on any system"};
   return is_oracle_7_2() ? std::getenv("TROUPE_REDIS_7_2") : "redis-server";
 }
 
