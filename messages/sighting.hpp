@@ -22,7 +22,7 @@ enum class link_sight : std::uint8_t {
 struct link_sighting {
   peer_id peer;
   link_sight what = link_sight::refused;
-  std::uint64_t boot = 0; ///< Of an open link: counts the starts of the other node.
+  std::uint64_t boot = 0;  ///< Of an open link: counts the starts of the other node.
   duration dial_time = {}; ///< Of an open outward link: how long it took to open. It grows with the distance.
 };
 
