@@ -1,4 +1,4 @@
-"""What a container or a service changes for the program: its process id, user, log and cgroup."""
+"""What a container or a service changes for the program: its process id, user, network, log and cgroup."""
 
 import os
 import re
@@ -12,7 +12,7 @@ import redis
 
 from support import PROGRAM, Case, enter_namespaces, main, run, until
 
-NODE = ["node", "--id=1", "--peers=1=127.0.0.1:7100", "--client=127.0.0.1:6379", "--segment-size=1MiB"]
+NODE = ["node", "--id=1", "--peers=1=127.0.0.1:7100", "--client=0.0.0.0:6379", "--insecure", "--segment-size=1MiB"]
 STATUS = [PROGRAM, "status", "--at=127.0.0.1:6379"]
 
 
@@ -72,6 +72,17 @@ class Container(Case):
             self.assertTrue(line.startswith(prefix), line)
             self.node.kill()
             self.node.wait()
+
+    def test_default_sets_keyspace_events_from_any_host_and_nothing_else(self):
+        local = self.start()
+        run("ip", "address", "add", "192.0.2.1/32", "dev", "lo")  # In this test's own network.
+        remote = self.enterContext(redis.Redis("192.0.2.1"))
+        remote.config_set("Notify-Keyspace-Events", "Ex")
+        self.assertEqual(local.config_get("notify-keyspace-events"), {"notify-keyspace-events": "xE"})
+        for words in ("notify-keyspace-events", "Ex", "timeout", 1), ("requirepass", "notify-keyspace-events"):
+            self.assertRaisesRegex(redis.ResponseError, "from loopback only", remote.config_set, *words)
+        local.execute_command("ACL", "SETUSER", "default", "-config")
+        self.assertRaisesRegex(redis.ResponseError, "no permissions", remote.config_set, "notify-keyspace-events", "")
 
     def test_a_backlog_stays_out_of_the_kernel(self):
         client = self.start()

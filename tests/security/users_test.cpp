@@ -240,16 +240,6 @@ TEST_CASE("users: administration needs its permission, default has it from loopb
   CHECK(node.audited == resp::words{"default did ACL SETUSER app +@admin", "app did CONFIG SET timeout 0"});
 }
 
-TEST_CASE("users: default turns keyspace events on from any host, and no other setting with them") {
-  gateway_with_users node;
-  node.core.node().access.start(false);
-  const auto remote = node.remote_client();
-  CHECK(node.ask(remote, "CONFIG SET Notify-Keyspace-Events Ex") == ok);
-  check_says(node.ask(remote, "CONFIG SET notify-keyspace-events Ex timeout 1"), "from loopback only");
-  check_says(node.ask(remote, "CONFIG SET requirepass notify-keyspace-events"), "from loopback only");
-  check_says(node.ask(node.client_of_new_user("+@all -@admin ~*"), "CONFIG SET notify-keyspace-events Ex"), "-NOPERM");
-}
-
 TEST_CASE("users: no password stands in an entry, the node's log, SLOWLOG or MONITOR") {
   gateway_with_users node;
   const auto monitor = node.client_comes();
