@@ -151,6 +151,9 @@ std::string scenario_for(mutant awake) {
   case mutant::E17: return "stage/lessons/17-equal-timeouts.scenario";
   case mutant::R15: return "stage/lessons/11-old-reply.scenario";
   case mutant::R16: return "stage/lessons/06-fast-backup.scenario";
+  case mutant::P3:
+  case mutant::P4: return "tests/mutants/damaged-witness.scenario";
+  case mutant::M3: return "tests/mutants/truncated-change.scenario";
   case mutant::P16: return "stage/lessons/14-forgotten-log.scenario";
   case mutant::S2: return "tests/mutants/snapshot-within-the-log.scenario";
   case mutant::Q4: return "tests/mutants/late-refusal.scenario";
