@@ -14,12 +14,12 @@ void clock_checker::note_clock(peer_id node, std::int64_t ahead) {
 
 std::optional<std::string> clock_checker::check(const append_entries& request, std::int64_t now) {
   constexpr std::int64_t rounding = 1000;
-  if (request.times.log_time == 0)
-    return std::nullopt;
   auto& highest_offset = highest_offsets_[request.about.group];
   for (const auto& batch : request.batches)
     if (const auto first = *batch.begin(); first.kind == entry_kind::time_offset)
       highest_offset = std::max(highest_offset, decode_time_offset(first.content).value_or(0));
+  if (request.times.log_time == 0)
+    return std::nullopt;
   const auto ahead = request.times.log_time - now;
   auto& highest = highest_log_times_.try_emplace({request.about.group, request.about.term}, ahead).first->second;
   if (ahead <= highest + rounding)

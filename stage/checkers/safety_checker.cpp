@@ -465,8 +465,9 @@ void safety_checker::check_uncommitted(peer_id id, term_number term, const log_w
     }
   // A batch above the bound, such as the effects of scripts, goes alone.
   const auto bound = std::max(*most_uncommitted_bytes_, largest_batch_bytes_);
-  // The no-op that opens a term goes beside it, or a configuration.
-  if (bytes > bound + entry_overhead_bytes + (configurations_.size() > 1 ? most_membership_bytes : 0))
+  // The no-op that opens a term goes beside it, as do a time offset and a configuration.
+  constexpr auto own_bytes = 2 * entry_overhead_bytes + sizeof(std::int64_t);
+  if (bytes > bound + own_bytes + (configurations_.size() > 1 ? most_membership_bytes : 0))
     fail("I16: peer " + text(id) + " has accepted " + std::to_string(bytes)
          + " bytes that are not committed; its bound is " + std::to_string(*most_uncommitted_bytes_));
 }
