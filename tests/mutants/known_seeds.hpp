@@ -52,7 +52,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::N5, 2},       known_seed{mutant::N6, 2},       known_seed{mutant::N11, 2},
     known_seed{mutant::N12, 5},      known_seed{mutant::N13, 2},      known_seed{mutant::N14, 2},
     known_seed{mutant::N21, 13},     known_seed{mutant::N22, 5},      known_seed{mutant::D13, 7},
-    known_seed{mutant::D14, 2},      known_seed{mutant::H18, 18},      known_seed{mutant::H32, 1},
+    known_seed{mutant::D14, 2},      known_seed{mutant::H18, 3},      known_seed{mutant::H32, 1},
     known_seed{mutant::H33, 6},      known_seed{mutant::M1, 1},      known_seed{mutant::N15, 2},
     known_seed{mutant::N16, 4},      known_seed{mutant::N17, 2},      known_seed{mutant::N18, 2},      known_seed{mutant::N20, 9},
     known_seed{mutant::N23, 2},      known_seed{mutant::N24, 1},

@@ -137,6 +137,10 @@ run_options run_for(mutant awake, std::uint64_t seed) {
   }
   if (awake == mutant::H17)
     return with_clocks_ahead(plan_run(seed, options));
+  if (awake == mutant::H18) {
+    options.lasts = std::chrono::seconds{14};
+    return with_plan(plan_run(seed, options), "tests/mutants/lost-reports.plan");
+  }
   if (awake != mutant::R12)
     return plan_run(seed, options);
   options.nodes = 3;
@@ -238,6 +242,7 @@ bool share_runs(mutant one, mutant other) {
                       of >= mutant::H30 && of <= mutant::H34,
                       of == mutant::H35 || of == mutant::H36,
                       of == mutant::N24,
+                      of == mutant::H18,
                       of == mutant::C4 || of == mutant::H17 || of == mutant::R12 || of == mutant::H20 || of == mutant::T2 ? of
                                                                                                      : mutant::none};
   };
