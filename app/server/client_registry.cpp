@@ -228,7 +228,7 @@ void client_registry::check_slow_readers() {
 void client_registry::finish(client_connection& one) {
   if (!std::exchange(one.has_last_reply, true)) {
     log_.client_ended(one.core, one.input_bytes, one.core.dismissal());
-    out_.add(action::last_reply{one.socket, one.has_input_ended});
+    out_.add(action::last_reply{one.socket, one.has_input_ended, one.is_stranger || !one.core.dismissal().empty()});
   }
   if (one.core.unsent_bytes() > 0)
     return;

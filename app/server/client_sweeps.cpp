@@ -64,7 +64,7 @@ void client_sweeps::resume_idle() {
   next_idle_ = walk(next_idle_.value_or(0), [this, timeout](std::uint64_t id) {
     auto& one = *clients_.find(id);
     const auto& client = one.core.client();
-    if (!one.has_last_reply && !one.core.owes_reply() && !node_.monitors.contains(id) && client.subscribed.empty()
+    if (!one.core.owes_reply() && !node_.monitors.contains(id) && client.subscribed.empty()
         && node_.now - client.last_active > timeout)
       clients_.close(one, "it said nothing for longer than the setting timeout allows");
   });

@@ -124,6 +124,7 @@ struct read {
 struct last_reply {
   std::uint64_t line;
   bool has_input_ended;
+  bool is_hurried; ///< It is dismissed, or has not logged in. Others may take any time to read, as after `QUIT`.
 };
 /// All replies are out. The connection stays, so that the client can read them.
 struct end_output {

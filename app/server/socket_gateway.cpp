@@ -339,14 +339,19 @@ private:
   void execute(action::last_reply to) override {
     if (to.has_input_ended)
       return;
-    delayed_send(this, linger_time, connection_due{connection_due::linger, to.line});
+    if (to.is_hurried)
+      hang_up_soon(to.line);
     order({socket_order::read, to.line});
   }
 
   void execute(action::end_output of) override {
-    if (auto& at = lines_.at(of.line); !std::exchange(at.lingering, true))
-      order({socket_order::end_output, of.line});
+    if (std::exchange(lines_.at(of.line).lingering, true))
+      return;
+    hang_up_soon(of.line);
+    order({socket_order::end_output, of.line});
   }
+
+  void hang_up_soon(std::uint64_t id) { delayed_send(this, linger_time, connection_due{connection_due::linger, id}); }
 
   std::vector<int> sockets_; ///< Bound, until the actor listens at them.
   std::vector<io_thread> threads_;

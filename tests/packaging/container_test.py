@@ -91,6 +91,30 @@ class Container(Case):
             self.assertEqual(client.publish("news", "m" * 16000), 1)
         self.assertIn(max(queued_bytes()), range(1, 256 << 10))
 
+    def test_quit_waits_for_a_slow_reader(self):
+        client = self.start()
+        value = b"v" * 2_000_000
+        client.set("big", value)
+
+        def stalled(name, commands):
+            one = self.enterContext(socket.create_connection(("127.0.0.1", 6379), 120))
+            one.sendall(f"CLIENT SETNAME {name}\r\n{commands}\r\n".encode())
+            one.recv(1, socket.MSG_PEEK)
+            return one
+
+        def names():
+            return {each["name"] for each in client.client_list()} - {""}
+
+        slow = stalled("slow", "GET big\r\nQUIT")
+        stalled("deaf", "GET big\r\nQUIT")
+        stalled("dismissed", "GET big\r\n*x")
+        stalled("served", "QUIT")
+        until(lambda: not names() & {"dismissed", "served"}, names)
+        self.assertEqual(names(), {"slow", "deaf"})
+        self.assertTrue(slow.makefile("rb").read() == b"+OK\r\n$2000000\r\n" + value + b"\r\n+OK\r\n")
+        client.config_set("timeout", 3)
+        until(lambda: not names(), names)
+
     def test_full_sockets_are_closed_when_they_fill_the_cgroup(self):
         if "0::" not in Path("/proc/self/cgroup").read_text():
             self.skipTest("it needs cgroups of version 2")
