@@ -66,10 +66,7 @@ log_index snapshot_now(const peer_actor& peer) {
 }
 
 log_index back_up_now(const peer_actor& peer, file_system& files, const std::string& path) {
-  if (path.empty())
-    throw std::runtime_error{"the backup's path is empty"};
-  if (files.exists(path))
-    throw std::runtime_error{path + " exists, and a backup overwrites nothing; name a new file"};
+  require_new_backup_path(files, path);
   snapshot_caller caller{peer};
   const auto& borrowed = caller.order(caller.read_index(), true);
   snapshot_content content{borrowed.head, borrowed.view};

@@ -69,11 +69,19 @@ void require_readable_by(const state_machine* program, const snapshot_head& head
 
 } // namespace
 
+void require_new_backup_path(file_system& files, const std::string& path) {
+  if (path.empty())
+    throw std::runtime_error{"the backup's path is empty"};
+  if (files.exists(path))
+    throw std::runtime_error{path + " exists, and a backup overwrites nothing; name a new file"};
+}
+
 void write_node_backup(file_system& files, const std::string& path, const snapshot_mark& mark, chunk_source& content) {
   const auto draft = path + '.' + std::to_string(std::random_device{}()) + ".tmp";
   const auto sink = create_snapshot_file(files, path, draft, {owner_of_backups(), {}, mark.at, mark.time});
   for (auto chunk = content.next_chunk(); !chunk.empty(); chunk = content.next_chunk())
     sink->append(chunk);
+  require_new_backup_path(files, path); // Another backup may have taken the name meanwhile.
   sink->finish();
 }
 

@@ -11,6 +11,9 @@
 
 namespace troupe {
 
+/// Throws if `path` is empty, or names something that exists.
+void require_new_backup_path(file_system& files, const std::string& path);
+
 /// Writes a snapshot's content durably. The file gets its name only when it is whole.
 void write_node_backup(file_system& files, const std::string& path, const snapshot_mark& mark, chunk_source& content);
 

@@ -175,6 +175,18 @@ TEST_CASE_FIXTURE(diaries, "A failed backup leaves no file, and the node goes on
   CHECK(bytes_of(file) == first);
 }
 
+TEST_CASE_FIXTURE(diaries, "A backup spares a file that has appeared at its path meanwhile") {
+  start_all();
+  write("a");
+  machine->more = [&] {
+    std::ofstream{file} << "another";
+    return std::string{};
+  };
+  CHECK_THROWS_WITH(nodes[0]->backup(file), Contains("overwrites nothing"));
+  CHECK((bytes_of(file) == "another"));
+  CHECK(std::distance(fs::directory_iterator{disk / ""}, {}) == 2);
+}
+
 TEST_CASE_FIXTURE(diaries, "A backup streams while its node serves, and outlasts a stop") {
   start_all();
   write("a");
