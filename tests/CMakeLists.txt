@@ -10,7 +10,7 @@ set_source_files_properties(
   links/strangers_test.cpp cores/disputed_test.cpp cores/story_test.cpp cores/workload_test.cpp
   stories/client_slow_parts.cpp stories/overload_in_flight.cpp stories/slow_parts.cpp stories/stage_ledger.cpp
   app/store/prefetch_tests.cpp clients/event_loop_tests.cpp cores/spare_followers_test.cpp hosts/tls_test.cpp embedding/tls_test.cpp
-  cores/members_test.cpp embedding/members_test.cpp stories/partitions.cpp stories/swarm.cpp
+  cores/members_test.cpp embedding/members_test.cpp stories/partitions.cpp stories/swarm.cpp stories/stage_clock_checker.cpp
   embedding/durable_peer_test.cpp sharded/stored_level.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # The start of every test program, and what nearly every test includes, parsed once.
