@@ -65,8 +65,10 @@ void apply_feed::retry_waiting_for_copy() {
 }
 
 void apply_feed::answer(const fetch_entries& request, std::vector<entry_batch> batches) {
-  const log_position previous{log_.term_at(request.from.before()), request.from.before()};
-  peer_.emit(to_replicator{request.follower, entries_fetched{previous, std::move(batches)}});
+  auto fetched = entries_fetched(); // With braces, GCC 14 warns wrongly about the empty `snapshot`.
+  fetched.previous = {log_.term_at(request.from.before()), request.from.before()};
+  fetched.batches = std::move(batches);
+  peer_.emit(to_replicator{request.follower, std::move(fetched)});
 }
 
 // The log may have been cut or compacted while the disk was read. Then the request is looked at anew.
