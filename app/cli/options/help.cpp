@@ -100,8 +100,8 @@ examples
   troupe node --id 1 --peers 1=127.0.0.1:7101,2=127.0.0.1:7102,3=127.0.0.1:7103 \
               --client 127.0.0.1:7001 --data /var/lib/troupe
   troupe node --join 127.0.0.1:7001 --ticket node-4.ticket --client 127.0.0.1:7004 --data /var/lib/troupe
-  troupe node --config /etc/troupe.toml --log-level debug
-  TROUPE_DATA=/mnt/fast troupe node --config /etc/troupe.toml --print-config
+  troupe node --config /etc/troupe/node.toml --log-level debug
+  TROUPE_DATA=/mnt/fast troupe node --config /etc/troupe/node.toml --print-config
 )";
 
 constexpr std::string_view demo_about = R"(troupe demo - run a whole cluster on this machine
@@ -253,7 +253,7 @@ It writes into database 0 of the server: keys that begin with troupe-bench: and 
 mixed it writes all of them before it measures. They stay there; `redis-cli -h HOST -p PORT --scan --pattern
 'troupe-bench:*' | xargs -n 1000 redis-cli -h HOST -p PORT del` removes them.
 
-Every node of a cluster serves all keys. A follower passes requests on to its leader, and the figures show that.
+Every node of a cluster serves all keys. A follower needs its leader for each request, and the figures show that.
 
 Exit code 1 if a request failed or the rate was not reached, 3 if the node knows no leader, 4 if nothing answers.
 

@@ -463,7 +463,8 @@ void add_peer_bounds(std::vector<setting>& table) {
        &bounds::snapshot_piece_bytes,
        largest_message);
   size("log-window",
-       "How much of the newest log stays in memory; the rest is read from disk. Lower it to save memory.",
+       "How much of the newest log stays in memory; the rest is read from disk. Each group keeps that much. Unless "
+       "you set it, it shrinks on a node with little memory, down to 4 MiB. Lower it to save memory.",
        &bounds::log_window_bytes, 16_GiB);
   size("apply-backlog",
        "The bytes of committed entries that queue at the applier; further ones wait in the log. Lower it to save "

@@ -46,6 +46,7 @@ docker rm --force troupe >/dev/null
 documented 'docker run -d' >/dev/null
 serves 6379
 prints hello redis-cli --user ops get greeting
+prints '^0$' redis-cli --user ops publish news hello
 
 step "a verb and a node end on SIGTERM"
 docker run -d --name verb --network container:troupe -e TROUPE_REQUIREPASS troupe status --at 127.0.0.1:6379 --watch >/dev/null
