@@ -83,6 +83,9 @@ add_subdirectory(persistence)
 add_subdirectory(actors)
 add_subdirectory(stage)
 
+if(POLICY CMP0167)
+  cmake_policy(SET CMP0167 NEW) # Boost brings its own CMake package.
+endif()
 if(TROUPE_PROGRAM)
   find_package(Boost 1.74 REQUIRED)
   find_package(CLI11 REQUIRED)
