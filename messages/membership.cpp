@@ -29,8 +29,9 @@ removed_member take_member(wire_reader& in) {
   return one;
 }
 
-member_role role_of(const member_record& one) {
-  if (one.votes || one.voted)
+// A joint configuration still needs a majority of the old voters. So a new one does not make up for a lost one yet.
+member_role role_of(const member_record& one, bool is_joint) {
+  if (is_joint ? one.voted : one.votes)
     return one.votes ? member_role::voter : member_role::leaving;
   return one.is_invited() ? member_role::invited : one.stays_learner ? member_role::learner : member_role::catching_up;
 }
@@ -67,7 +68,7 @@ std::vector<member_info> membership::listed() const {
   std::vector<member_info> all;
   all.reserve(members.size());
   for (const auto& [id, one] : members)
-    all.push_back({id, role_of(one), one.address, one.disk});
+    all.push_back({id, role_of(one, is_joint()), one.address, one.disk});
   return all;
 }
 

@@ -45,6 +45,16 @@ TEST_CASE("members: replace removes the old disk first, and keeps the address an
   }
 }
 
+TEST_CASE("members: a member is listed as a voter only once it can stand in for another") {
+  auto present = three_founders();
+  present.members[peer_id{3}].votes = false;
+  const auto joint = plan_change(present, {goal::promote, peer_id{3}}).members;
+  REQUIRE(joint.is_joint());
+  CHECK(joint.listed().front().role == member_role::voter);
+  CHECK(joint.listed().back().role == member_role::catching_up);
+  CHECK(leave_joint(joint).listed().back().role == member_role::voter);
+}
+
 TEST_CASE("members: of two removals that were checked against the same members, only one passes") {
   auto present = three_founders();
   const auto removal = [version = present.version](std::uint64_t id) {
