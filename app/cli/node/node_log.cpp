@@ -5,14 +5,16 @@
 
 #include <nlohmann/json.hpp>
 #include <spdlog/async.h>
+#include <spdlog/details/null_mutex.h>
 #include <spdlog/fmt/chrono.h>
 #include <spdlog/pattern_formatter.h>
-#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/sinks/base_sink.h>
 
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <charconv>
+#include <cstdio>
 #include <cstdlib>
 #include <iostream>
 
@@ -123,13 +125,23 @@ private:
   spdlog::pattern_formatter text_{"time=%Y-%m-%dT%H:%M:%S.%fZ level=%l %v", spdlog::pattern_time_type::utc};
 };
 
+/// Writes under the stream's lock, so a failing node can keep its error as the last line. spdlog's own sink may not.
+/// Only the log's one thread calls it.
+class stderr_sink final : public spdlog::sinks::base_sink<spdlog::details::null_mutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    static_cast<void>(std::fwrite(line.data(), 1, line.size(), stderr));
+  }
+  void flush_() override {} // The stream has no buffer.
+};
+
 } // namespace
 
 void set_up_logging(const node_settings& settings) {
   spdlog::init_thread_pool(log_queue_lines, 1);
-  auto logger =
-      std::make_shared<spdlog::async_logger>("troupe", std::make_shared<spdlog::sinks::stderr_sink_mt>(),
-                                             spdlog::thread_pool(), spdlog::async_overflow_policy::overrun_oldest);
+  auto logger = std::make_shared<spdlog::async_logger>("troupe", std::make_shared<stderr_sink>(), spdlog::thread_pool(),
+                                                       spdlog::async_overflow_policy::overrun_oldest);
   logger->set_formatter(std::make_unique<line_formatter>(settings.logs_as));
   logger->set_level(spdlog::level::from_str(settings.log_level));
   log_to(std::move(logger));
