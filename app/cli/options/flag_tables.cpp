@@ -14,6 +14,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -59,11 +60,13 @@ setting sim_value(setting base, std::string value_name, std::string fallback, st
   base.fallback = std::move(fallback);
   base.accepted = std::move(accepted);
   base.take = [most, field](program_options& options, std::string_view text) -> problem {
+    // Some releases of CLI11 count a negative integer down from the largest one.
+    if (!std::is_same_v<T, bool> && std::strtod(std::string{text}.c_str(), nullptr) < 0)
+      return "is out of range";
     T value{};
     if (!text.empty() && !CLI::detail::lexical_cast(std::string{text}, value))
       return "is not understood";
-    // CLI11 would count a negative integer down from the largest one.
-    if (!(value >= T{} && value <= most) || (text.starts_with('-') && value != T{}))
+    if (!(value >= T{} && value <= most))
       return "is out of range";
     std::get<sim_settings>(options).*field = value;
     return std::nullopt;

@@ -28,7 +28,7 @@ std::string shown_argument(const std::string& word) {
 // of all flags.
 std::string marked(const std::string& word) {
   if (word == "--")
-    return word + mark;
+    return word + 'x' + mark; // An unknown flag, whose name must begin with a printable character.
   const auto flag = flag_of(word);
   if (word.starts_with("--"))
     return flag == word ? word : flag + '=' + mark + word.substr(flag.size() + 1);
@@ -111,7 +111,7 @@ private:
     const auto left = app_.remaining();
     auto from = words.begin();
     for (std::size_t at = 0; at < left.size(); ++at) {
-      auto word = left[at];
+      auto word = left[at] == marked("--") ? "--" : left[at];
       std::erase(word, mark);
       if (word.size() < 2 || word.front() != '-') {
         if (take_operand(word))
