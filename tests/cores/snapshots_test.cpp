@@ -538,12 +538,12 @@ TEST_CASE("the state is taken out of a snapshot by who has its content, or a rea
   CHECK(state_in(content) == state);
   CHECK(state_in(content_of(head, "")) == "");
   CHECK(read_all(*state_of(std::make_shared<text_reader>(content))) == state);
-  CHECK_THROWS_WITH(state_in(""), "the snapshot is too short to be one");
-  CHECK_THROWS_WITH(state_in(state), "the snapshot does not begin as one"); // What the service gave, not what is kept.
-  CHECK_THROWS(state_in(std::string_view{content}.substr(0, content.size() - 1)));
+  CHECK_THROWS_WITH((void)state_in(""), "the snapshot is too short to be one");
+  CHECK_THROWS_WITH((void)state_in(state), "the snapshot does not begin as one"); // What the service gave, not what is kept.
+  CHECK_THROWS((void)state_in(std::string_view{content}.substr(0, content.size() - 1)));
   auto damaged = content;
   damaged[content.size() / 2] = 'x';
-  CHECK_THROWS_WITH(state_in(damaged), "the snapshot does not match its checksum");
+  CHECK_THROWS_WITH((void)state_in(damaged), "the snapshot does not match its checksum");
 }
 
 TEST_CASE("S8 a snapshot that lacks one of the mandatory sections is refused, whole as it is otherwise") {

@@ -109,7 +109,8 @@ class DeletedFiles(Case):
             self.assertEqual(wait_for(lambda: each("GET", 29), "a read"), b"v")
 
     def test_a_leader_that_must_read_a_deleted_segment_waits_for_it(self):
-        *others, late = self.cluster(3, "--log-window", "1MiB", "--client-deadline", "3s", level=LEVEL)
+        little_in_memory = "--log-window", "1MiB", "--max-in-flight", "1MiB"  # A replicator holds entries, too.
+        *others, late = self.cluster(3, *little_in_memory, "--client-deadline", "3s", level=LEVEL)
         late.kill()
         for _ in range(60):
             wait_for(lambda: others[0]("SET", "large", LARGE), "a write")

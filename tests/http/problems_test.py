@@ -114,6 +114,7 @@ class NodeProblems(ProblemsTest):
 
     def test_a_link_that_keeps_breaking_is_named(self):
         nodes = self.plan(3)
+        socketserver.TCPServer.allow_reuse_address = True  # Closed connections of earlier tests may hold the port.
         path = socketserver.ThreadingTCPServer(("127.0.0.1", nodes[2].peer_port), NarrowPath)
         path.target, path.daemon_threads = free_port(), True
         threading.Thread(target=path.serve_forever, daemon=True).start()
