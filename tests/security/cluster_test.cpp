@@ -290,6 +290,7 @@ TEST_CASE("a node joins a cluster that wants client certificates, as member add 
                                 {"member", "add", name, "127.0.0.1:" + std::to_string(ports[2 * id - 3]), "--learner",
                                  "--ticket", all.scratch / ("ticket-" + name)});
     REQUIRE_MESSAGE(added.end.code == 0, added.err);
+    CHECK_MESSAGE(added.err.find("--tls-crl") != std::string::npos, added.err);
     const auto files = all.ca.write(all.stem(id), all.ca.node(id));
     const std::map<std::string, std::string> filled{{"HOST:PORT", to_string(client)},
                                                     {"DIR", all.scratch / ("joined-" + name)},

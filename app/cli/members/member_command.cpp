@@ -151,6 +151,8 @@ void print_invitation(std::ostream& out, const member_settings& settings, const 
       << " is invited. Start it on a new directory, and add the other members' remaining settings:\n  "
       << start_command(settings, asked, members) << std::endl;
   std::cerr << lone_founder_warning(asked, members) << overridden_limit_warning(asked);
+  if (asked.tls != "off" || asked.tls_clients != "off")
+    std::cerr << "note: give it the others' --tls-crl, too. Otherwise it accepts revoked certificates.\n";
   if (asked.is_sharded)
     std::cerr << "note: give it a --zone and a --cluster-client if the others have them. "
               << (settings.action == "replace" ? "Then troupe status --wait waits for its shards.\n"

@@ -153,7 +153,8 @@ problem complete_by_ticket(node_settings& node, std::vector<resolved_value>& val
   const auto contents = world.read_file(file.text);
   if (contents.wrong)
     return place + "cannot be read: " + *contents.wrong
-        + "; a node that has joined can do with --id, --cluster and --peers of all members instead";
+        + "; give the file to the node's user. A node that has joined can do with --id, --cluster and --peers of all "
+          "members instead";
   node.ticket = parse_ticket(contents.text);
   if (!node.ticket)
     return place
