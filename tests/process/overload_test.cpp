@@ -109,6 +109,8 @@ void flood_without_quorum(const std::string& request, const std::string& ok) {
   auto& node = three.cluster.at(leader);
   const auto before = memory_of(*node.process, "VmHWM");
   constexpr std::size_t members = 100;
+  // This renews the lease on the users, which the syncs above may have outlasted. Without it, commands would only wait.
+  REQUIRE(three.get(leader, "k") == "v");
   freeze_others(three, leader);
   crowd flood{node.client.port, members, {request, 50}};
   // The leader leads until it misses its quorum; clients hear of a full bound long before.
