@@ -195,9 +195,12 @@ TEST_CASE("shards: INFO counts the lease reads of data groups, and troupe shard 
 TEST_CASE("shards: of two replacements at once, one is refused") {
   sharded_nodes all{5};
   all.fill(200);
-  auto first = std::async(std::launch::async, [&] { return all.ask(1, {"TROUPE", "MEMBER", "REPLACE", "2"}); });
+  auto asked = std::async(std::launch::async, [&] { return all.ask(1, {"TROUPE", "MEMBER", "REPLACE", "2"}); });
   const auto second = all.ask(5, {"TROUPE", "MEMBER", "REPLACE", "3"});
-  CHECK(first.get().is_error("ERR") != second.is_error("ERR"));
+  const auto first = asked.get();
+  // The refusal is UNCERTAIN if its request has logged the founders, or a former leader has not replied to it.
+  const auto is_refused = [](const auto& reply) { return reply.is_error("ERR") || reply.is_error("UNCERTAIN"); };
+  CHECK_MESSAGE(is_refused(first) != is_refused(second), first.text, "\n", second.text);
   check_filled(all.node(4).client, 200);
 }
 
