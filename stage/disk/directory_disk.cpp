@@ -133,10 +133,10 @@ void directory_disk::fail_sync(bool fails) {
     files_->on_call(nullptr);
 }
 
-std::optional<std::string> directory_disk::rot(dice& chance) {
+std::optional<std::string> directory_disk::rot(dice& chance, bool in_segment) {
   auto& files = *files_;
   // Beside replicas, mostly a segment: that damage can be repaired.
-  const std::string_view suffix = wrap_replica_ && chance.chance(70) ? ".log" : "";
+  const std::string_view suffix = in_segment || (wrap_replica_ && chance.chance(70)) ? ".log" : "";
   // Each kind of file as often as any other: most are segments. Nobody reads the block set aside for the identity.
   std::map<std::string, std::vector<std::string>> kinds;
   for (const auto& path : files.paths())

@@ -75,7 +75,8 @@ public:
   /// what chance decides, or nothing. A disk that takes this one's place is honest.
   void lie(bool lies) { files_->lie(lies); }
   /// Flips one bit somewhere in its files, or makes its block unreadable. Says where; nothing if there is no file.
-  std::optional<std::string> rot(dice& chance);
+  /// With `in_segment`, the file is a segment of a log.
+  std::optional<std::string> rot(dice& chance, bool in_segment = false);
 
   /// What recovery would find if power went now in one of the ways chance can think of: production's own recovery, on a
   /// copy. Throws as `open` does.

@@ -239,6 +239,8 @@ TEST_CASE("I7: A node whose disk rotted is held to its promises again, once all 
     };
     world.strike(befalls(fault_kind::isolate, rotten, 3s));
     world.strike(befalls(fault_kind::rot, rotten, 100ms));
+    if (seed % 2 == 0) // Only damage to a segment loses entries, and the fault mostly hits other files.
+      REQUIRE(world.files(rotten).rot(world.chance(), true));
     CHECK(is_excused());
     world.runtime().run_for(3s - 1us);
     if (world.is_alive(rotten) && world.has_loss(rotten)) { // Others have yet to make up for that.
