@@ -17,10 +17,10 @@
 namespace troupe {
 
 stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_ptr<workload> clients)
-    : options_{std::move(options)}, workload_{std::move(clients)}, chance_{seed * 0x9e3779b97f4a7c15ull + 1},
+    : options_{std::move(options)}, workload_{std::move(clients)}, chance_{seed ^ 0x776f726c64ull},
       runtime_{chance_.roll()}, network_{runtime_, chance_.fork()}, links_{surroundings_of_links()},
       ledger_{runtime_.judge(), runtime_.started_at()}, trace_{options_.tells},
-      clients_{surroundings_of_clients(), dice{~seed * 0x9e3779b97f4a7c15ull}} {
+      clients_{surroundings_of_clients(), dice{seed ^ 0x636c69656e7473ull}} {
   groups_[no_group] = std::make_unique<group_watch>(*this, no_group, members_.founders());
   watch_network();
   watch_root();

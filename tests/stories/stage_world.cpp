@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 
 using namespace troupe;
 using namespace std::chrono_literals;
@@ -77,6 +78,16 @@ std::string broken(const std::function<void()>& story) {
 }
 
 } // namespace
+
+TEST_CASE("Worlds of neighbouring seeds share no random numbers") {
+  std::set<std::uint64_t> rolls;
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    stage_world world{seed, calm(3), some_clients()};
+    for (int i = 0; i < 100; ++i)
+      rolls.insert(world.chance().roll());
+  }
+  CHECK(rolls.size() == 1000);
+}
 
 TEST_CASE("A leader that is paused says nothing, its replicators neither, and is replaced") {
   over_seeds(10, [](std::uint64_t seed) {
