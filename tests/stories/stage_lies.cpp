@@ -40,6 +40,15 @@ const hard_state declared{term_number{1}, peer_id{2}, 7};
 
 } // namespace
 
+TEST_CASE("A disk that is replaced twice still counts for what the first one has acknowledged") {
+  auto model = promised();
+  for (int disks = 0; disks < 2; ++disks) {
+    model.forgive();
+    CHECK_FALSE(model.recovered(found({}, log_index{})).has_value());
+    CHECK(model.taken_at(log_index{3}) != nullptr);
+  }
+}
+
 TEST_CASE("What a disk in doubt lacks is told, and is no broken promise of recovery's") {
   auto model = promised();
   model.doubt(true);
