@@ -471,7 +471,10 @@ private:
           .then([](const change_outcome&) {}, [](const caf::error&) {});
     for (const auto group : out.whole_logs)
       if (const auto found = replicas_.find(group); found != replicas_.end())
-        send(found->second.peer, raft_event::commit_whole_log{});
+        request(found->second.peer, caf::infinite, visit_machines{std::make_shared<released_keeper>()})
+            .then([this,
+                   peer = found->second.peer](const visit_machines&) { send(peer, raft_event::commit_whole_log{}); },
+                  [](const caf::error&) {});
     for (auto& query : out.local_queries) {
       const auto reader = std::make_shared<host_reader>(std::move(query.content));
       if (const auto found = replicas_.find(query.group); found != replicas_.end())

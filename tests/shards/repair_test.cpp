@@ -203,6 +203,67 @@ TEST_CASE("repair: a move between two given-up groups takes the better of their 
   }
 }
 
+TEST_CASE("repair: a release at the end of the survivor's log does not destroy the last copy") {
+  three_groups all;
+  all.at(1).log_time = 5;
+  all.at(1).write("b");
+  all.move_until(operation_kind::release);
+  auto other_replica = all.at(1).replica();
+  released_keeper{}.visit(*all.at(1).machine);
+  for (auto* each : {&all.at(1), &other_replica})
+    each->step(operation_kind::release, {all.map().last_move});
+  CHECK(all.at(1).machine->state_hash() == other_replica.machine->state_hash());
+  CHECK(all.at(1).shard().served_epoch() == 0);
+  std::string expected = "ab";
+  SUBCASE("the target's survivor has nothing") {
+    all.at(2) = {};
+  }
+  SUBCASE("the source's survivor also restarts from a snapshot") {
+    all.at(2) = {};
+    all.at(1) = all.at(1).replica();
+  }
+  SUBCASE("the target's survivor has served on") {
+    all.at(2).step(operation_kind::activate, {.move = all.map().last_move, .epoch = 2});
+    all.at(2).write("c");
+    expected = "abc";
+  }
+  newest_copies copies{1};
+  for (const auto& [id, group] : all.groups)
+    copies.add(id, *group.machine);
+  REQUIRE(copies.holder_of(0) != no_group);
+  CHECK(all.groups.at(copies.holder_of(0)).text() == expected);
+  CHECK(copies.is_outdated(0, all.map()) == (expected == "ab"));
+  all.give_up(1);
+  all.give_up(2);
+  all.want_at(3);
+  all.salvage();
+  CHECK(all.served() == expected);
+}
+
+TEST_CASE("repair: a copy that an earlier move has released does not pass for the shard") {
+  three_groups all;
+  all.at(1).machine->keep_released();
+  all.move_until(operation_kind::discard);
+  static_cast<void>(all.control.apply(close_command(0, all.map().last_move, true)));
+  const auto lagging = all.at(1).replica();
+  all.at(2).write("b");
+  all.want_at(1);
+  REQUIRE(plain::move_shard(all.at(2), all.at(1), all.map().last_move));
+  static_cast<void>(all.control.apply(close_command(0, all.map().last_move, true)));
+  CHECK(all.served() == "ab");
+  all.at(1) = lagging;
+  all.give_up(1);
+  all.want_at(3);
+  all.salvage();
+  CHECK(all.map().groups.at(group_id{1}).repair->emptied == std::set<shard_id>{0});
+}
+
+TEST_CASE("repair: the operator learns of a shard that was moving to the group") {
+  five_nodes all;
+  all.map.moves[2] = {7, group_id{3}, group_id{1}};
+  CHECK(all.refuses(1, "Shard 2 was moving to group 1, and may lose all its data.", false));
+}
+
 TEST_CASE("repair: a group that has lost only logs gets a successor with the same members") {
   three_groups all;
   const give_up_command command{all.map().configuration.number, {{group_id{1}, {peer_id{3}}}}, {group_id{1}}};

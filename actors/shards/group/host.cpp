@@ -275,6 +275,13 @@ void host_meter::visit(state_machine& machine) {
   }
 }
 
+void released_keeper::visit(state_machine& machine) {
+  if (auto* own = dynamic_cast<host*>(&machine))
+    own->keep_released();
+  else if (auto* wrapper = dynamic_cast<composite_machine*>(&machine))
+    wrapper->visit_parts(*this);
+}
+
 // -- time ------------------------------------------------------------------------------------------------------------
 
 // Below level 3, a shard may have come from a group that was ahead.

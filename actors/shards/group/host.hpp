@@ -69,6 +69,8 @@ public:
   [[nodiscard]] std::size_t reply_bytes() const { return replies_.bytes(); }
   /// Drops the large replies of nodes that are gone. Call it about once a second.
   void expire_replies();
+  /// Call it before a recovery applies a log to its end: see `shard_surroundings::keeps_released`.
+  void keep_released() { parts_.around.keeps_released = true; }
 
   [[nodiscard]] std::size_t count_ready(std::span<const command> commands) const override;
   [[nodiscard]] std::size_t apply(std::span<const command> commands, answer_list& answers) override;
@@ -131,6 +133,12 @@ public:
   void visit(state_machine& machine) override;
 
   std::optional<host_figures> found; ///< Nothing if the replica has stopped.
+};
+
+/// Calls `keep_released` of the host that it visits.
+class released_keeper final : public machine_visitor {
+public:
+  void visit(state_machine& machine) override;
 };
 
 /// Asks the host that it visits one query, whoever leads.

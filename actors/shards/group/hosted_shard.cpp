@@ -39,13 +39,17 @@ std::uint64_t hosted_shard::arrived_bytes() const {
 }
 
 move_report hosted_shard::report() const {
+  return phase_ == move_phase::released ? move_report{move_, phase_, attempt_, 0, epoch_} : report_of_copy();
+}
+
+move_report hosted_shard::report_of_copy() const {
   const auto state = machine_ ? machine_->state_hash().value_or(0) : 0;
   return {move_, phase_, attempt_, parts_, epoch_, count_, state + (level_ - feature::shards)};
 }
 
 std::uint64_t hosted_shard::hash() const {
   std::string bytes;
-  put_numbers(bytes, id_, time_, unfinished_.size());
+  put_numbers(bytes, id_, phase_ == move_phase::released ? 0 : time_, unfinished_.size());
   put_report(bytes, report());
   return crc32c(bytes);
 }
@@ -149,7 +153,8 @@ void hosted_shard::step_at_source(operation_kind kind, const move_step& asked, b
   } else if (kind == operation_kind::release && (is_frozen || is_revived)) {
     phase_ = move_phase::released;
     drop_export();
-    drop_state();
+    if (!around_->keeps_released)
+      drop_state();
   } else if (kind == operation_kind::cancel && (is_new || is_exported || is_frozen)) {
     move_ = asked.move;
     phase_ = move_phase::cancelled;
@@ -315,7 +320,7 @@ void hosted_shard::replay_command(std::int64_t time, std::string_view content) {
 }
 
 move_report hosted_shard::read(operation_kind kind, const move_step& asked) try {
-  auto found = report();
+  auto found = kind == operation_kind::read_remains ? report_of_copy() : report();
   found.is_built = !is_being_built();
   if (kind == operation_kind::read_part && export_ && asked.move == move_ && asked.attempt == attempt_)
     export_->read(asked.part, found);

@@ -27,6 +27,8 @@ struct shard_surroundings {
   std::function<void(shard_id, std::uint64_t move, std::shared_ptr<shard_copy>)> lend = {};
   std::shared_ptr<lent_copies> borrowed = {}; ///< What the node's other replicas have offered.
   bool checks_hashes = true;                  ///< Whether the activation of a copy with another hash is an error.
+  /// Whether a released shard stays for a recovery, since the move's target may be lost too. No hash or reply shows it.
+  bool keeps_released = false;
 };
 
 /// Applies a shard's commands and move steps. It refuses a step of an earlier move, and ignores a repeated step.
@@ -39,8 +41,8 @@ public:
   /// Returns the move of a copy that is not active; 0 if there is none.
   [[nodiscard]] std::uint64_t copied_move() const;
   /// Returns whether the group holds the shard itself, frozen or not.
-  [[nodiscard]] bool is_owned() const { return machine_ && copied_move() == 0; }
-  /// Null unless the group holds the shard or a built copy.
+  [[nodiscard]] bool is_owned() const { return machine_ && copied_move() == 0 && phase_ != move_phase::released; }
+  /// Null unless the group holds the shard, a built copy, or one that it has released and kept.
   [[nodiscard]] const std::shared_ptr<state_machine>& machine() const { return machine_; }
   /// Returns the highest level that has come with a command of the shard, in any group.
   [[nodiscard]] versioned_level level() const { return level_; }
@@ -84,6 +86,7 @@ public:
   void resume();
 
 private:
+  [[nodiscard]] move_report report_of_copy() const;
   [[nodiscard]] command next_command(std::int64_t time, std::string_view content);
   [[nodiscard]] std::int64_t time_offset() const { return machine_->time_offset().value_or(0); }
   void enter_level(versioned_level level);

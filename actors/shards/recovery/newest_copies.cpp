@@ -7,7 +7,8 @@ namespace troupe::sharding {
 newest_copies::standing newest_copies::standing_of(move_phase phase) {
   switch (phase) {
   case move_phase::exported:
-  case move_phase::frozen: return standing::source;
+  case move_phase::frozen:
+  case move_phase::released: return standing::source;
   case move_phase::sealed: return standing::sealed;
   case move_phase::cancelled: return standing::cancelled;
   case move_phase::activated: return standing::activated;

@@ -44,7 +44,7 @@ private:
   struct choice {
     group_id holder;
     rank best;
-    std::uint64_t released = 0; ///< The highest move in which a source has dropped its copy.
+    std::uint64_t released = 0; ///< The highest move in which a source has released its copy.
   };
 
   [[nodiscard]] static standing standing_of(move_phase phase);

@@ -90,6 +90,9 @@ std::string loss_in_words(const give_up_command& command, const std::vector<grou
             + ": acknowledged writes that had not reached that node would be lost."
                                        : "no copy is connected: all data in its " + shards + " would be lost.";
   }
+  for (const auto& [shard, move] : map.moves)
+    if (command.groups.contains(move.to) && move.from != no_group)
+      words += " Shard " + text(shard) + " was moving to group " + text(move.to) + ", and may lose all its data.";
   if (!lost.empty())
     words += " The repair removes " + named_nodes(lost) + " from the cluster for good.";
   return words + phrases::if_disks_return + " can come back, start their nodes instead. Otherwise add --accept-loss";

@@ -122,8 +122,10 @@ void salvager::receive_probe(const move_report& report) {
     finish();
 }
 
+// A released copy counts only if the shard was moving to another given-up group. Otherwise it may be of any age.
 void salvager::receive_part(const move_report& report) {
-  const bool is_missing = report.kind == part_kind::missing;
+  const bool is_missing =
+      report.kind == part_kind::missing || (report.phase == move_phase::released && is_last_source_);
   if (part_ == 0 && (is_missing || (sealed_ && !is_newer_copy(report, *sealed_))))
     return finish();
   if (is_missing)

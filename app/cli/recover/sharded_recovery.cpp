@@ -115,6 +115,7 @@ private:
     const auto& group = groups_.at(id);
     auto host = std::make_shared<sharding::host>(
         sharding::host::parts{.shards = shard_count, .around = {kv::make_shard_factory({})}, .group = id});
+    host->keep_released();
     replay_log({files_, replica_directory::path_of(group.best->directory, id), group.best->owner, id}, group.last.index,
                host);
     return host;
