@@ -30,6 +30,7 @@ public:
       const auto id = &at == &groups_[from] ? from : to;
       write(from);
       auto ahead = at.replica();
+      ahead.machine->keep_released();
       ahead.step(kind, asked);
       crash(id, ahead);
       auto successor = groups_[from].replica();

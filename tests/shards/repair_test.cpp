@@ -258,6 +258,21 @@ TEST_CASE("repair: a copy that an earlier move has released does not pass for th
   CHECK(all.map().groups.at(group_id{1}).repair->emptied == std::set<shard_id>{0});
 }
 
+TEST_CASE("repair: a group keeps only the shard that it has released last") {
+  plain::group source{std::make_shared<host>(host::parts{2, {std::make_shared<plain::timed_texts>()}})};
+  source.machine->keep_released();
+  using kind = operation_kind;
+  for (const shard_id shard : {0U, 1U})
+    for (const auto step : {kind::activate, kind::begin_export, kind::freeze, kind::release}) {
+      std::string content;
+      put_step(content, {.move = shard + (step == kind::activate ? 1U : 3U), .epoch = 1});
+      source.apply({step, shard}, content);
+    }
+  CHECK(!source.machine->shards()[0].machine());
+  CHECK(source.machine->shards()[1].report().phase == move_phase::released);
+  CHECK(source.machine->shards()[1].machine() != nullptr);
+}
+
 TEST_CASE("repair: the operator learns of a shard that was moving to the group") {
   five_nodes all;
   all.map.moves[2] = {7, group_id{3}, group_id{1}};

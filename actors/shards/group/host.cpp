@@ -189,7 +189,11 @@ void host::expire_replies() {
     return;
   auto& shard = shards_[header.shard];
   shard.step(header.kind, *asked, by.node == parts_.self && by.start == parts_.start);
-  put_report(reply, shard.report());
+  const auto report = shard.report();
+  put_report(reply, report);
+  if (parts_.around.keeps_released && report.phase == move_phase::exported) // The group's previous move has ended.
+    for (auto& each : shards_)
+      each.drop_released();
   has_stepped_ = true;
   has_activated_ =
       has_activated_ || (header.kind == operation_kind::activate && !TROUPE_MUTANT(fork_misses_activation));

@@ -27,7 +27,8 @@ struct shard_surroundings {
   std::function<void(shard_id, std::uint64_t move, std::shared_ptr<shard_copy>)> lend = {};
   std::shared_ptr<lent_copies> borrowed = {}; ///< What the node's other replicas have offered.
   bool checks_hashes = true;                  ///< Whether the activation of a copy with another hash is an error.
-  /// Whether a released shard stays for a recovery, since the move's target may be lost too. No hash or reply shows it.
+  /// Whether a released shard stays for a recovery, since the move's target may be lost too.
+  /// Snapshots hold such a copy, but no hash or reply shows it.
   bool keeps_released = false;
 };
 
@@ -74,6 +75,11 @@ public:
   [[nodiscard]] move_report read(operation_kind kind, const move_step& asked);
   /// Frees the export at once. Its further parts are missing, as after a restart.
   void abandon_export() { export_.reset(); }
+  /// Frees a copy that was released and kept.
+  void drop_released() {
+    if (phase_ == move_phase::released)
+      drop_state();
+  }
 
   /// Returns a fork of the shard. It holds no inactive copy.
   [[nodiscard]] hosted_shard fork(const shard_surroundings& around) const;

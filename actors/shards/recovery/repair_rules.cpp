@@ -91,7 +91,7 @@ std::string loss_in_words(const give_up_command& command, const std::vector<grou
                                        : "no copy is connected: all data in its " + shards + " would be lost.";
   }
   for (const auto& [shard, move] : map.moves)
-    if (command.groups.contains(move.to) && move.from != no_group)
+    if ((command.groups.contains(move.to) || map.is_given_up(move.to)) && move.from != no_group)
       words += " Shard " + text(shard) + " was moving to group " + text(move.to) + ", and may lose all its data.";
   if (!lost.empty())
     words += " The repair removes " + named_nodes(lost) + " from the cluster for good.";

@@ -122,7 +122,7 @@ void salvager::receive_probe(const move_report& report) {
     finish();
 }
 
-// A released copy counts only if the shard was moving to another given-up group. Otherwise it may be of any age.
+// A released copy counts only if the shard was moving to another given-up group. Otherwise its move is over.
 void salvager::receive_part(const move_report& report) {
   const bool is_missing =
       report.kind == part_kind::missing || (report.phase == move_phase::released && is_last_source_);
