@@ -86,6 +86,11 @@ inline constexpr feature_level events_at_master = 4;         // Every node treat
 inline constexpr feature_level whole_transactions = 5;       // A limit fails one command, and its transaction goes on.
 inline constexpr feature_level replies_that_fit = 5;         // A scan or a stream's read fails at the limit of a reply.
 
+// Level 6, release 0.7.                                        Below this level:
+inline constexpr feature_level hashed_score_maps = 6;        // The order of ZSCAN may differ between replicas.
+inline constexpr feature_level bounded_trials = 6;           // A trial that only checks limits may copy any amount.
+inline constexpr feature_level whole_stream_reads = 6;       // A stream's read without COUNT or BLOCK may be cut.
+
 } // namespace feature
 // clang-format on
 
