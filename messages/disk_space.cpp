@@ -22,6 +22,11 @@ fault_wording wording_of_fault(disk_fault fault) {
   case disk_fault::quota: return {"quota", "has reached its quota", "have reached their quotas"};
   case disk_fault::missing_files:
     return {"missing_files", "has lost files that a restart needs", "have lost files that a restart needs"};
+  case disk_fault::no_descriptors:
+    return {"no_descriptors", "is out of reach for lack of file descriptors",
+            "are out of reach for lack of file descriptors"};
+  case disk_fault::file_too_large:
+    return {"file_too_large", "refuses a file above the size limit", "refuse files above the size limit"};
   }
   return {"no_space"};
 }

@@ -20,6 +20,12 @@ namespace troupe {
   return std::clamp<duration>(2 * last, std::chrono::milliseconds{500}, std::chrono::seconds{8});
 }
 
+/// Returns the one of two faults that a node reports.
+[[nodiscard]] inline disk_fault graver(disk_fault one, disk_fault other) {
+  constexpr auto lasting = disk_fault::missing_files;
+  return one == lasting || other == lasting ? lasting : std::max(one, other);
+}
+
 /// Returns the name of the enumerator, for log events and status fields.
 [[nodiscard]] std::string_view name_of(disk_fault fault);
 

@@ -522,7 +522,7 @@ void coordinator::report() {
   node_report own{budget_.is_full, false, was_behind_, {}, {}};
   for (const auto& [group, each] : replicas_) {
     own.is_disk_full = own.is_disk_full || lacks_disk_space(each.state);
-    own.full_disk_cause = std::max(own.full_disk_cause, each.state.full_disk_cause);
+    own.full_disk_cause = graver(own.full_disk_cause, each.state.full_disk_cause);
     if (each.state.lacks_room)
       own.refusing[group] = each.state.full_disks;
     own.replicas[group] = each.health;

@@ -271,7 +271,7 @@ private:
         .then(
             [this, asker](peer_state& root) {
               root.events.insert(root.events.end(), events_.all().begin(), events_.all().end());
-              root.full_disk_cause = std::max(root.full_disk_cause, keeper_fault_);
+              root.full_disk_cause = graver(root.full_disk_cause, keeper_fault_);
               if (keeper_fault_ != disk_fault::none)
                 add_full_disk(root.full_disks, root.id);
               add_progress(no_group, std::make_shared<peer_state>(core_.node_state(std::move(root))), asker);

@@ -24,7 +24,7 @@ inline void add_disk_state(peer_state& node, const peer_state& replica) {
   add_counts(node.sync_times, replica.sync_times);
   node.sync_pending_for = std::max(node.sync_pending_for, replica.sync_pending_for);
   node.is_disk_full = node.is_disk_full || replica.is_disk_full;
-  node.full_disk_cause = std::max(node.full_disk_cause, replica.full_disk_cause);
+  node.full_disk_cause = graver(node.full_disk_cause, replica.full_disk_cause);
   if (node.missing_file.empty())
     node.missing_file = replica.missing_file;
   node.snapshot_lacks_memory = node.snapshot_lacks_memory || replica.snapshot_lacks_memory;
