@@ -63,6 +63,8 @@ void raise_levels(std::uint64_t seed, const simulation_options& options, run_opt
     supported = 3;
   else if (chance.chance(15))
     supported = 4;
+  else if (chance.chance(15))
+    supported = 5;
   run.world.knobs.wanted_level = std::min(run.world.knobs.wanted_level, supported);
 }
 

@@ -42,6 +42,7 @@ upgrade-0.2  a cluster of that release upgrades node by node, and goes back
 upgrade-0.3  the same, also with shards and TLS
 upgrade-0.4  the same, and a full cache
 upgrade-0.5  the same
+upgrade-0.6  the same
 epoll        the suites with real processes, without io_uring
 tsan         data that threads share, under the thread sanitizer
 fuzz-corpus  each committed input through its fuzz target, under the sanitizers

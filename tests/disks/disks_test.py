@@ -7,9 +7,8 @@ import unittest
 
 import redis
 
-from servers import Case, free_port, wait_for
+from servers import NEWEST_LEVEL, Case, free_port, wait_for
 
-LEVEL = 5
 LARGE = "v" * 100_000
 MANY_SNAPSHOTS = ("--snapshot-log-size", "256KiB")
 ONE_HAS_LOST_FILES = "the disk of node 1 has lost files that a restart needs"
@@ -63,7 +62,7 @@ class DeletedFiles(Case):
     def test_writes_stop_while_reads_and_backups_go_on(self):
         for pattern in ("log/*.log", "identity", "log/snapshots", "*"):
             with self.subTest(pattern):
-                node, = self.cluster(1, *MANY_SNAPSHOTS, level=LEVEL)
+                node, = self.cluster(1, *MANY_SNAPSHOTS, level=NEWEST_LEVEL)
                 node("SET", "key", "kept")
                 compact(node)
                 node.arguments[-1] = "1GiB"  # A further snapshot would replace the deleted ones.
@@ -79,14 +78,14 @@ class DeletedFiles(Case):
                 node.kill()
 
     def test_a_directory_that_goes_under_load_ends_no_node(self):
-        node, = self.cluster(1, *MANY_SNAPSHOTS, "--client-deadline", "3s", level=LEVEL)
+        node, = self.cluster(1, *MANY_SNAPSHOTS, "--client-deadline", "3s", level=NEWEST_LEVEL)
         compact(node)
         directory(node).rename(self.folder / "moved")
         self.assertEqual(first_refusal(node, "large", LARGE * 8), busy(ONE_HAS_LOST_FILES))
         self.assertTrue(node("GET", "large").startswith(b"vvv"))
 
     def test_files_that_no_start_needs_may_go(self):
-        node, = self.cluster(1, *MANY_SNAPSHOTS, level=LEVEL)
+        node, = self.cluster(1, *MANY_SNAPSHOTS, level=NEWEST_LEVEL)
         delete(node, "log/snapshots")
         compact(node)
         wait_for(lambda: node("SET", "large", LARGE) and (directory(node) / "log/spare").exists(), "a spare")
@@ -96,7 +95,7 @@ class DeletedFiles(Case):
         self.assertNotIn("event=files_missing", node.output())
 
     def test_a_leader_hands_over_and_a_majority_stops_writes(self):
-        nodes = self.cluster(3, "--client-deadline", "3s", level=LEVEL)
+        nodes = self.cluster(3, "--client-deadline", "3s", level=NEWEST_LEVEL)
         leader = nodes[int(nodes[0].info("raft_leader_id")) - 1]
         delete(leader, "log/*.log")
         leader.wait_for_line("event=files_missing")
@@ -110,7 +109,7 @@ class DeletedFiles(Case):
 
     def test_a_leader_that_must_read_a_deleted_segment_waits_for_it(self):
         little_in_memory = "--log-window", "1MiB", "--max-in-flight", "1MiB"  # A replicator holds entries, too.
-        *others, late = self.cluster(3, *little_in_memory, "--client-deadline", "3s", level=LEVEL)
+        *others, late = self.cluster(3, *little_in_memory, "--client-deadline", "3s", level=NEWEST_LEVEL)
         late.kill()
         for _ in range(60):
             wait_for(lambda: others[0]("SET", "large", LARGE), "a write")
@@ -133,7 +132,7 @@ class DeletedFilesOfShards(Case):
     def test_one_file_stops_all_groups_of_its_node(self):
         for pattern in ("groups/1/*.log", "groups/list"):
             with self.subTest(pattern):
-                nodes = self.cluster(3, "--sharded", "--client-deadline", "3s", level=LEVEL)
+                nodes = self.cluster(3, "--sharded", "--client-deadline", "3s", level=NEWEST_LEVEL)
                 await_writes(nodes[2])
                 for each in nodes[:2]:
                     delete(each, pattern)
@@ -146,7 +145,7 @@ class DeletedFilesOfShards(Case):
                     each.kill()
 
     def test_the_member_is_replaced_and_the_moves_raise_no_alarm(self):
-        hit, *others = self.cluster(3, "--sharded", *MANY_SNAPSHOTS, level=LEVEL)
+        hit, *others = self.cluster(3, "--sharded", *MANY_SNAPSHOTS, level=NEWEST_LEVEL)
         await_writes(hit)
         directory(hit).rename(self.folder / "moved")
         hit.wait_for_line("event=files_missing")
@@ -168,7 +167,7 @@ class DeletedFilesOfShards(Case):
 
 class Causes(Case):
     def cluster_with_shim(self, size, *settings):
-        nodes = self.cluster(size, "--client-deadline", "3s", *settings, level=LEVEL)
+        nodes = self.cluster(size, "--client-deadline", "3s", *settings, level=NEWEST_LEVEL)
         for each in nodes:
             restart_under(each, "env", "LD_PRELOAD=" + os.environ["TROUPE_DISK_SHIM"], f"DISK_FAULTS={directory(each)}")
         await_writes(nodes[-1])
@@ -194,7 +193,7 @@ class Causes(Case):
     def test_missing_inodes_are_named(self):
         if subprocess.run(["unshare", "-rm", "mount", "-t", "tmpfs", "none", self.folder], check=False).returncode:
             self.skipTest("needs a mount namespace")
-        node, = self.cluster(1, "--client-deadline", "3s", level=LEVEL)
+        node, = self.cluster(1, "--client-deadline", "3s", level=NEWEST_LEVEL)
         restart_under(node, "unshare", "-rm", "sh", "-c", 'mount -t tmpfs -o nr_inodes=16 none "$0" && exec "$@"',
                       str(directory(node)))
         await_writes(node)

@@ -20,7 +20,7 @@ PROGRAM = os.path.abspath(os.environ.get("TROUPE_BIN") or os.environ["TROUPE_PRO
 PROGRAMS = pathlib.Path(os.environ["TROUPE_PROGRAM"]).resolve().parent
 SOURCE = os.environ.get("TROUPE_SOURCE", "redis-server")
 PATIENCE = 180
-NEWEST_LEVEL = 5
+NEWEST_LEVEL = 6
 PORT_LOCKS = os.open(f"/tmp/troupe-test-ports-{os.getuid()}", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
 own_ports = set()
 # redis-py 6 removes these codes from its errors' texts, where the tests look for them.

@@ -4,7 +4,7 @@ import unittest
 
 import redis
 
-from servers import PATIENCE, Case, wait_for
+from servers import NEWEST_LEVEL, PATIENCE, Case, wait_for
 
 LARGE = b"x" * 1_000_000
 COUNT = 55
@@ -118,7 +118,7 @@ def check_streams(case, _, call):
 
 
 def check_all(case, size, *flags):
-    node = case.cluster(size, *flags, level=5)[0]
+    node = case.cluster(size, *flags, level=NEWEST_LEVEL)[0]
     for check in check_transactions, check_scripts, check_node_commands, check_scans, check_streams:
         with case.subTest(check.__name__):
             call = Line(node)

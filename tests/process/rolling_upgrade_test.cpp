@@ -205,8 +205,8 @@ void upgrade_and_go_back(const old_cluster& old) {
       three.restart_with(each.id, program);
       CHECK((three.nodes.await_status(each.id).version == old.version) == (program == old_program));
       three.lead_and_write(each.id);
-      if (old.level == 4) // Both releases must give such an entry its old effect.
-        CHECK(three.splits_transaction(each.id));
+      if (old.level >= 4) // Both releases must give such an entry its old effect.
+        CHECK(three.splits_transaction(each.id) == (old.level == 4));
       three.check_data();
     }
   };
@@ -314,6 +314,19 @@ TEST_CASE("A sharded cluster with TLS of release 0.5 upgrades node by node under
 
 TEST_CASE("A full cache of release 0.5 upgrades node by node, and goes back" * doctest::skip()) {
   upgrade_full_cache({"0.5.0", 4});
+}
+
+TEST_CASE("A cluster of release 0.6 upgrades node by node under load, and goes back" * doctest::skip()) {
+  upgrade_and_go_back({"0.6.0", 5});
+}
+
+TEST_CASE("A sharded cluster with TLS of release 0.6 upgrades node by node under load, and goes back"
+          * doctest::skip()) {
+  upgrade_and_go_back({"0.6.0", 5, true});
+}
+
+TEST_CASE("A full cache of release 0.6 upgrades node by node, and goes back" * doctest::skip()) {
+  upgrade_full_cache({"0.6.0", 5});
 }
 
 } // namespace troupe

@@ -52,6 +52,8 @@ function(troupe_released_example name release commit)
     troupe_released_test("client of ${release} counts in a demo cluster" ${fixture}
                          bash ${PROJECT_SOURCE_DIR}/tests/installed/visits_counts.sh ${installed_prefix}/bin/troupe
                          ${bin}/visits)
+  elseif(name STREQUAL failover_test)
+    troupe_released_test("failover test of ${release} passes" ${fixture} ${CMAKE_COMMAND} -E env ${bin}/failover_test)
   elseif(name STREQUAL foreign_world)
     # An election, agreement without a node, the worst network, and a snapshot that is installed.
     foreach(scenario 2A-2 2B-5 2C-6 2D-2)
@@ -71,6 +73,9 @@ foreach(name bank client locks replicated_counter sqlite)
 endforeach()
 # Release 0.4 changed only this one, and release 0.5 none.
 troupe_released_example(locks 0.4 b1b3121b)
+foreach(name failover_test locks raft_peer replicated_counter)
+  troupe_released_example(${name} 0.6 8919122e)
+endforeach()
 
 # A rolling upgrade needs the old program itself. These tests skip in a clone without history.
 function(troupe_released_upgrades release commit)
@@ -94,3 +99,4 @@ troupe_released_upgrades(0.2 c60195c cluster)
 troupe_released_upgrades(0.3 530e518f cluster "sharded cluster with TLS")
 troupe_released_upgrades(0.4 b1b3121b cluster "sharded cluster with TLS" "full cache")
 troupe_released_upgrades(0.5 95e6fb1e cluster "sharded cluster with TLS" "full cache")
+troupe_released_upgrades(0.6 8919122e cluster "sharded cluster with TLS" "full cache")

@@ -56,4 +56,8 @@ TEST_CASE("shards: a shard leaves level 4 only behind upgrade finish, and keeps 
   check_upgrade_from(4);
 }
 
+TEST_CASE("shards: a shard leaves level 5 only behind upgrade finish, and keeps its level when it moves") {
+  check_upgrade_from(5);
+}
+
 } // namespace troupe::sharded_tests

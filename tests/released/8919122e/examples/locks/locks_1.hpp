@@ -1,0 +1,60 @@
+// Version 1 of the lock service's state. Version 2 runs it until the cluster switches, so it must not change.
+#pragma once
+
+#include "protocol.hpp"
+
+#include <troupe/replicated.hpp>
+
+#include <map>
+
+struct locks_1 {
+  struct lock {
+    std::string owner;
+    std::uint64_t token = 0;
+  };
+  struct expire {
+    std::string name;
+  };
+
+  using messages =
+      troupe::tags<troupe::tag<"acquire", acquire>, troupe::tag<"release", release>, troupe::tag<"holder", holder>>;
+  using timers = troupe::tags<troupe::tag<"expire", expire>>;
+  using effects = troupe::tags<troupe::tag<"ended", lease_ended>>;
+  using context = troupe::handler_context<locks_1>;
+
+  caf::expected<std::uint64_t> handle(const acquire& m, context& with) {
+    const auto [found, is_new] = held.try_emplace(m.name, lock{m.owner, last_token + 1});
+    if (found->second.owner != m.owner)
+      return caf::error{1, lock_is_held, caf::make_message(found->second.owner)};
+    last_token += is_new ? 1 : 0;
+    with.set_timer(m.name, std::chrono::milliseconds{m.lease_ms}, expire{m.name});
+    return found->second.token;
+  }
+
+  void handle(const release& m, context& with) {
+    if (const auto found = held.find(m.name); found != held.end() && found->second.token == m.token) {
+      held.erase(found);
+      with.cancel_timer(m.name);
+    }
+  }
+
+  void handle(const expire& m, context& with) { with.emit(lease_ended{m.name, held.extract(m.name).mapped().owner}); }
+
+  [[nodiscard]] std::string handle(const holder& m) const {
+    const auto found = held.find(m.name);
+    return found == held.end() ? "" : found->second.owner;
+  }
+
+  std::map<std::string, lock> held;
+  std::uint64_t last_token = 0;
+};
+
+auto inspect(auto& f, locks_1::lock& x) {
+  return f(x.owner, x.token);
+}
+auto inspect(auto& f, locks_1::expire& x) {
+  return f(x.name);
+}
+auto inspect(auto& f, locks_1& x) {
+  return f(x.held, x.last_token);
+}

@@ -1,0 +1,67 @@
+// What the lock service and its clients share. It is plain CAF.
+#pragma once
+
+#include <caf/all.hpp>
+#include <caf/io/middleman.hpp>
+
+#include <cstdint>
+#include <string>
+
+/// Takes a lock, or renews the owner's lease. The reply is the fencing token, which rises with each new holder.
+struct acquire {
+  std::string name;
+  std::string owner;
+  std::uint32_t lease_ms = 0;
+};
+
+/// Frees the lock if it still has that token.
+struct release {
+  std::string name;
+  std::uint64_t token = 0;
+};
+
+/// The reply is the owner, or empty.
+struct holder {
+  std::string name;
+};
+
+/// An effect.
+struct lease_ended {
+  std::string name;
+  std::string owner;
+};
+
+auto inspect(auto& f, acquire& x) {
+  return f(x.name, x.owner, x.lease_ms);
+}
+auto inspect(auto& f, release& x) {
+  return f(x.name, x.token);
+}
+auto inspect(auto& f, holder& x) {
+  return f(x.name);
+}
+auto inspect(auto& f, lease_ended& x) {
+  return f(x.name, x.owner);
+}
+
+CAF_BEGIN_TYPE_ID_BLOCK(locks, first_custom_type_id)
+CAF_ADD_TYPE_ID(locks, (::acquire))
+CAF_ADD_TYPE_ID(locks, (::release))
+CAF_ADD_TYPE_ID(locks, (::holder))
+CAF_ADD_TYPE_ID(locks, (::lease_ended))
+CAF_END_TYPE_ID_BLOCK(locks)
+
+using lock_actor = caf::typed_actor<caf::replies_to<acquire>::with<std::uint64_t>, caf::reacts_to<release>,
+                                    caf::replies_to<holder>::with<std::string>>;
+
+/// The category of the error "another owner holds it". Its context is that owner.
+inline constexpr caf::atom_value lock_is_held = caf::atom("held");
+
+struct lock_settings : caf::actor_system_config {
+  lock_settings() {
+    add_message_types<caf::id_block::locks>();
+    load<caf::io::middleman>();
+    set("scheduler.policy", caf::atom("sharing"));
+    set("scheduler.max-throughput", 200U);
+  }
+};
