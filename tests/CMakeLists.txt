@@ -107,6 +107,11 @@ add_test(NAME "Misuse of a replicated actor fails to compile, with a message tha
                  -I${PROJECT_SOURCE_DIR}/include -I${CAF_INCLUDE_DIR})
 set_tests_properties("Misuse of a replicated actor fails to compile, with a message that names the mistake"
                      PROPERTIES LABELS library)
+add_test(NAME "A message that would run another type's handler fails to compile, and no other does"
+         COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/library/misuse/check_handlers.sh ${CMAKE_CXX_COMPILER}
+                 -I${PROJECT_SOURCE_DIR}/include -I${CAF_INCLUDE_DIR})
+set_tests_properties("A message that would run another type's handler fails to compile, and no other does"
+                     PROPERTIES LABELS library)
 # By hand: docs/reference/benchmarks.md has the command.
 add_executable(typed_requests EXCLUDE_FROM_ALL bench/typed_requests.cpp)
 target_link_libraries(typed_requests PRIVATE troupe_actors)

@@ -107,6 +107,26 @@ struct typed_interface {
 /// Returns `config` with what a replicated actor needs.
 [[nodiscard]] node_config for_replicated_actor(node_config config);
 
+/// Returns whether CAF takes a `Message` for an `Other`. It does so for atoms, and for integers of one size and sign.
+template <class Message, class Other>
+constexpr bool caf_matches() {
+  constexpr auto number = caf::type_nr<Other>::value;
+  if (std::is_same_v<Message, Other>)
+    return true;
+  return number != 0 && number == caf::type_nr<Message>::value && !caf::is_atom_constant<Other>::value;
+}
+
+/// Refuses a `Message` whose requests would go to the handler of an earlier tag.
+template <class State, class Message, class First, class... Rest>
+constexpr void check_first_match() {
+  if constexpr (!caf_matches<Message, First>())
+    check_first_match<State, Message, Rest...>();
+  else if constexpr (!std::is_same_v<Message, First> && has_overloads<State>)
+    static_assert(!has_own_handler<State, Message>() || !has_own_handler<State, First>(),
+                  "troupe: CAF takes the Message above for the type First, whose handler would run. List an atom "
+                  "before `atom_value` in `messages`, and wrap a number in a struct");
+}
+
 template <class State, class List = typename State::messages>
 struct interface_of;
 
@@ -132,6 +152,7 @@ struct interface_of<State, tags<Tags...>> {
 
   template <class Message>
   static bool encode_as(const caf::type_erased_tuple& message, std::optional<encoded_request>& out) {
+    check_first_match<State, Message, typename Tags::type...>();
     if (!message.match_element<Message>(0))
       return false;
     out.emplace(encoded_request{machine::template operation_of<Message>, {}, &decode_reply<Message>});

@@ -2,6 +2,7 @@
 /// The state machine of a replicated actor. `replicated` runs it in a node; use it directly for the simulator.
 #pragma once
 
+#include "troupe/handler_choice.hpp"
 #include "troupe/handler_context.hpp"
 #include "troupe/state_layout.hpp"
 #include "troupe/state_machine.hpp"
@@ -104,6 +105,23 @@ struct handler {
 
   using result = decltype(call(std::declval<State&>(), std::declval<Message>(), std::declval<context&>()));
   using reply = typename reply_in<result>::type;
+
+  /// Returns whether `call` runs the handler of another type, although `Message` has its own.
+  static constexpr bool runs_other_handler() {
+    using self = std::conditional_t<is_read, const State&, State&>;
+    using with = std::conditional_t<is_read, const context&, context&>;
+    if constexpr (requires(self state, Message message, with given) { state.handle(std::move(message), given); })
+      return misses_own_handler<self, Message, with>();
+    else if constexpr (requires(self state, Message message) { state.handle(std::move(message)); })
+      return misses_own_handler<self, Message>();
+    else
+      return false;
+  }
+
+  // Calling its own handler instead would give the entries of an existing log another effect.
+  static_assert(!runs_other_handler(),
+                "troupe: the Message of handler<State, Message> above would run another type's handler. Give its own "
+                "the same const and context, and no `Message&`. With stored data, first read docs/operate/upgrade.md");
 };
 
 } // namespace typed_parts
