@@ -23,6 +23,10 @@ constexpr renaming library_names[] = {
     {"one new --data DIR", "one new directory"},
     {"make one with --hosts", "make one with troupe cert and --hosts"},
     {"raise its --max-memory", "give it more memory"},
+    {"keys expire too early", "fixed deadlines pass too early"},
+    {sets_time_back,
+     "it runs 1 % slow until the clocks catch up. A replicated actor must wait for that. "
+     "Only a state machine with a time_offset has it set back"},
     {"add --accept-loss", "set shard_change::accepts_loss"},
     {"pass --insecure", "set config.insecure"},
     {"--insecure", "config.insecure"},

@@ -1,10 +1,24 @@
 #include "actors/peer/clock_warnings.hpp"
 
 #include "messages/features.hpp"
+#include "messages/library_names.hpp"
 
 #include <utility>
 
 namespace troupe {
+
+namespace {
+
+// A data group's peer does not know the cluster's level.
+std::string remedy_for_time_ahead(const raft_state& peer) {
+  if (peer.group != group_id{})
+    return std::string{sets_time_back} + " from feature level 3 on, once the group has a shard";
+  if (has_feature(peer.levels.in_force, feature::time_set_back))
+    return sets_time_back;
+  return std::string{sets_time_back} + " from feature level 2 on: see troupe upgrade finish";
+}
+
+} // namespace
 
 std::vector<fact> clock_warnings::step(const raft_state& peer, instant now) {
   std::vector<fact> lines;
@@ -24,12 +38,10 @@ std::vector<fact> clock_warnings::step(const raft_state& peer, instant now) {
                              " why=\"log time was ahead of a majority's clocks; keys keep their deadlines, so those "
                              "written meanwhile live that much longer\""));
   const bool is_stuck = peer.clock.ahead() > 0 && !peer.clock.can_set_back();
-  if (!std::exchange(was_ahead_, is_stuck) && is_stuck)
+  const auto remedy = is_stuck ? remedy_for_time_ahead(peer) : std::string{};
+  if (std::exchange(remedy_, remedy) != remedy && is_stuck)
     lines.push_back(fact::of(fact::weight::warn, "event=log_time_ahead ms=", peer.clock.ahead() / 1000,
-                             " why=\"keys with a fixed deadline expire that much too early; ",
-                             "setting the time back needs feature level ",
-                             peer.group == group_id{} ? feature::time_set_back : feature::shard_time_set_back,
-                             ": see troupe upgrade finish\""));
+                             " why=\"log time is ahead of the clocks, so keys expire too early; ", remedy, "\""));
   return lines;
 }
 

@@ -5,6 +5,7 @@
 #include "actors/peer/raft_state.hpp"
 
 #include <set>
+#include <string>
 
 namespace troupe {
 
@@ -15,7 +16,7 @@ public:
 
 private:
   std::set<peer_id> off_;
-  bool was_ahead_ = false;
+  std::string remedy_; ///< In the last warning of a time that stays ahead. Empty once that is over.
   std::int64_t set_back_ = 0;
 };
 

@@ -2,6 +2,7 @@
 
 #include "actors/link/hello.hpp"
 #include "messages/disk_space.hpp"
+#include "messages/library_names.hpp"
 #include "messages/phrases.hpp"
 
 #include <nlohmann/json.hpp>
@@ -132,10 +133,11 @@ std::string status_table_text(const node_status& status) {
   for (const auto& [id, ahead] : status.clocks_off)
     out << "clock     node " << id.value() << " is " << std::abs(ahead) << (ahead > 0 ? " ms ahead" : " ms behind")
         << " by the cluster's time: check the clocks of all nodes, and run NTP\n";
-  if (status.time_ahead_ms > 0)
-    out << "time      " << status.time_ahead_ms << " ms ahead of the clocks, so keys expire too early; "
-        << (status.level < 2u ? "setting it back needs feature level 2" + how_to_raise + "\n"
-                              : "it is being set back\n");
+  if (status.time_ahead_ms > 0) {
+    const auto words = std::string{" ms ahead of the clocks, so keys expire too early; "} + sets_time_back;
+    out << "time      " << status.time_ahead_ms << (status.is_embedded ? with_library_names(words) : words)
+        << (status.level < 2u ? " from feature level 2 on" + how_to_raise : "") << '\n';
+  }
   if (status.is_disk_full)
     out << "disk      " << full_disk_word(status.disk_full_cause) << ": commands are refused, reads go on\n";
   if (!status.has_say)

@@ -5,6 +5,8 @@
 #include "app/health/group_health.hpp"
 #include "app/health/service_problems.hpp"
 #include "messages/disk_space.hpp"
+#include "messages/features.hpp"
+#include "messages/library_names.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -76,7 +78,7 @@ diagnosis::diagnosis(const peer_state& peer, const health_records& records, cons
     check_log(each);
   }
   std::ranges::move(service_problems(members_), std::back_inserter(problems_));
-  check_clocks();
+  check_clocks(peer.level);
 }
 
 // -- members ---------------------------------------------------------------------------------------------------------
@@ -293,7 +295,7 @@ void diagnosis::check_store(bool is_importing, bool is_memory_full) {
 }
 
 // The leader knows the error of each clock, and a follower only that of its own.
-void diagnosis::check_clocks() {
+void diagnosis::check_clocks(feature_level level) {
   const auto* leader = leader_report();
   for (const auto& [id, ahead] : (leader != nullptr ? *leader : own()).clock_errors)
     problems_.push_back(
@@ -303,13 +305,15 @@ void diagnosis::check_clocks() {
   const auto is_upgraded = [this](const member_health& each) {
     return each.report && each.report->supported_level >= own().supported_level;
   };
-  const bool can_upgrade = std::ranges::all_of(members_, is_upgraded);
+  const bool lacks_level = !has_feature(level, feature::time_set_back);
+  const bool can_upgrade = lacks_level && std::ranges::all_of(members_, is_upgraded);
   if (leader != nullptr && leader->time_ahead > 0)
-    problems_.push_back({"time_ahead", nobody,
-                         "the cluster's time is " + rounded_microseconds(leader->time_ahead)
-                             + " ahead of the clocks, so keys expire too early",
-                         std::string{"the leader sets it back from feature level 2 on"} + (can_upgrade ? ":" : ""),
-                         can_upgrade ? remedy::finish_upgrade : remedy::none});
+    problems_.push_back(
+        {"time_ahead", nobody,
+         "the cluster's time is " + rounded_microseconds(leader->time_ahead)
+             + " ahead of the clocks, so keys expire too early",
+         std::string{sets_time_back} + (lacks_level ? " from feature level 2 on" : "") + (can_upgrade ? ":" : ""),
+         can_upgrade ? remedy::finish_upgrade : remedy::none});
 }
 
 std::string diagnosis::why_busy(bool is_write) const {

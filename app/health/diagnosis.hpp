@@ -64,7 +64,7 @@ private:
   void check_contact(const member_health& one);
   void check_disk(const member_health& one);
   void check_log(const member_health& one);
-  void check_clocks();
+  void check_clocks(feature_level level);
 
   [[nodiscard]] const member_health* find(peer_id id) const;
   [[nodiscard]] const health_report& own() const { return *find(self_)->report; }

@@ -4,6 +4,8 @@
 #include "actors/shards/map/repair_entries.hpp"
 #include "app/health/group_health.hpp"
 #include "app/health/placement_status.hpp"
+#include "messages/features.hpp"
+#include "messages/library_names.hpp"
 #include "messages/phrases.hpp"
 #include "messages/text.hpp"
 
@@ -96,10 +98,12 @@ void add_replica_problems(std::vector<cluster_problem>& problems, const sharding
            std::string{receives ? "wait: a new replica takes some seconds; " : ""}
                + "if that lasts, check its log, and the room on its disk"});
   }
+  const bool lacks_level = !has_feature(root.level, feature::shard_time_set_back);
   if (view.ahead.contains(id))
-    problems.push_back({"time_ahead", nobody,
-                        "the time of " + name + " is ahead of the clocks, so keys expire too early",
-                        "from feature level 3 on it is set back by itself:", remedy::finish_upgrade});
+    problems.push_back(
+        {"time_ahead", nobody, "the time of " + name + " is ahead of the clocks, so keys expire too early",
+         std::string{sets_time_back} + (lacks_level ? " from feature level 3 on:" : ", once the group has a shard"),
+         lacks_level ? remedy::finish_upgrade : remedy::none});
 }
 
 } // namespace

@@ -233,6 +233,38 @@ TEST_CASE("Missing files need a restore once any group lacks a whole majority") 
     CHECK_MESSAGE(each.find("space") == std::string::npos, each);
 }
 
+TEST_CASE("A time that is ahead asks for a higher level only below the one that sets it back") {
+  for (const bool is_group : {false, true})
+    for (const feature_level level : {1U, 2U, 3U, highest_feature_level}) {
+      CAPTURE(is_group);
+      CAPTURE(level);
+      virtual_cluster three;
+      for (auto& [id, node] : three.nodes)
+        node.peer.level = node.peer.promised_level = node.peer.supported_level = level;
+      if (is_group)
+        sharded([](auto& view, auto&) { view.ahead = {data_group_id}; })(three);
+      else
+        three.at(1).time_ahead = 60'000'000;
+      three.run(2s);
+      const auto check = [&](const std::string& words, bool is_embedded) {
+        const auto has = [&](std::string_view part) { return words.find(part) != std::string::npos; };
+        CAPTURE(words);
+        CHECK(has("level") == (level < (is_group ? 3U : 2U)));
+        CHECK(has(is_embedded ? "config.max_feature_level" : "upgrade finish") == has("level"));
+        CHECK(has("A replicated actor must wait") == is_embedded);
+        CHECK(has("keys") != is_embedded);
+        CHECK(has("the leader sets it back") != is_embedded);
+      };
+      for (const auto reader : {resp::audience::server, resp::audience::embedder}) {
+        check(problem_lines(three, reader).at(0), reader == resp::audience::embedder);
+        if (is_group)
+          continue;
+        const auto table = status_table_text(read_status(three.json_at(1, reader).dump()).value());
+        check(table.substr(table.find("\ntime  ")), reader == resp::audience::embedder);
+      }
+    }
+}
+
 TEST_CASE("An embedder reads all advice, and each action in the library's words") {
   constexpr auto embedder = resp::audience::embedder;
   virtual_cluster three;

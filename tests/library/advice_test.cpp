@@ -2,11 +2,15 @@
 #include "actors/logging.hpp"
 #include "actors/members/remedies.hpp"
 #include "messages/library_names.hpp"
+#include "tests/library/jobs.hpp"
 #include "tests/library/nodes.hpp"
 #include "troupe/durable_peer.hpp"
+#include "troupe/shards.hpp"
 
 #include <spdlog/sinks/ostream_sink.h>
+#include <spdlog/sinks/ringbuffer_sink.h>
 
+#include <atomic>
 #include <fstream>
 #include <sstream>
 
@@ -89,6 +93,56 @@ TEST_CASE("The exceptions and the log of a node and a durable peer advise what t
   exchange_logs(before);
   CHECK(log.str().find("call change_members at a member to add node 3") != std::string::npos);
   CHECK_FALSE(names_the_server(log.str()));
+}
+
+TEST_CASE("After a wrong clock, the log asks for a higher feature level only below level 2") {
+  struct job_factory final : shard_factory {
+    std::shared_ptr<state_machine> make(shard_id) override { return std::make_shared<replicated_machine<jobs_1>>(); }
+  };
+  const auto log = std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(1000);
+  const std::shared_ptr<void> restores_logs{
+      nullptr, [before = exchange_logs(std::make_shared<spdlog::logger>("", log))](void*) { exchange_logs(before); }};
+  std::atomic<int> hours_ahead = 24;
+  nodes_of<> one{1};
+  auto config = one.config(0);
+  config.max_feature_level = highest_feature_level;
+  config.options.wall_clock = [&] {
+    return (std::chrono::system_clock::now().time_since_epoch() + hours_ahead.load() * 1h) / 1us;
+  };
+  const auto job = replicated_machine<jobs_1>::encode(put_job{"job"});
+  const auto warning_of = [&](const std::string& group) {
+    hours_ahead = 0;
+    std::string found;
+    REQUIRE(eventually([&] {
+      for (const auto& line : log->last_formatted())
+        if (line.find("group=" + group + " event=log_time_ahead") != std::string::npos)
+          found = line;
+      return !found.empty();
+    }));
+    CHECK(doctest::String{found.c_str()} == Contains("A replicated actor must wait"));
+    CHECK_MESSAGE(found.find("keys") == std::string::npos, found);
+    CHECK_FALSE(names_the_server(found));
+    return found;
+  };
+
+  SUBCASE("a replicated actor") {
+    const replicated<jobs_1> replica{one.system, config};
+    REQUIRE(caf::make_function_view(replica.actor())(put_job{"job"}));
+    REQUIRE(eventually([&] { return replica.state().level == highest_feature_level; }));
+    CHECK(warning_of("0").find("level") == std::string::npos);
+  }
+  SUBCASE("a node at level 1") {
+    config.max_feature_level = 1;
+    node plain{config, std::make_shared<counter>()};
+    REQUIRE_FALSE(plain.submit("1").get().refused);
+    CHECK(warning_of("0").find("from feature level 2 on: raise config.max_feature_level") != std::string::npos);
+  }
+  SUBCASE("shards") {
+    sharded_node sharded{config, {.shards = 1, .replicas = 1}, std::make_shared<job_factory>()};
+    REQUIRE(eventually([&] { return !sharded.submit(0, job).get().refused; }));
+    CHECK(warning_of("0").find("level") == std::string::npos);
+    CHECK(warning_of("1").find("raise") == std::string::npos);
+  }
 }
 
 } // namespace troupe::library::advice_test

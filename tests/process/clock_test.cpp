@@ -85,7 +85,7 @@ TEST_CASE("Below feature level 2, a node whose time is ahead names the remedy") 
   real_cluster one{1, {"--max-feature-level", "1"}, clocks.program()};
   write_a_day_ahead(one, clocks);
   CHECK(logs(one, peer_id{1}, "event=log_time_ahead"));
-  CHECK(one.status(peer_id{1}, "table").out.find("setting it back needs feature level 2") != std::string::npos);
+  CHECK(one.status(peer_id{1}, "table").out.find("sets it back from feature level 2 on: see") != std::string::npos);
 }
 
 TEST_CASE("A restore keeps the keys that have expired only by the clock of its own machine") {
