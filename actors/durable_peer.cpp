@@ -136,7 +136,8 @@ void durable_peer::reload_certificates() {
   renew_certificates(inside_->config, inside_->acceptor, inside_->observer.get());
 }
 
-durable_peer make(caf::actor_system& system, const node_config& config, service_actor service) try {
+durable_peer make(caf::actor_system& system, const node_config& given, service_actor service) try {
+  const auto config = with_absolute_paths(given);
   auto options = options_with_service(config, std::move(service));
   return durable_peer{std::make_unique<durable_peer::inside>(system, config, std::move(options))};
 } catch (...) {

@@ -32,7 +32,9 @@ std::string read_layouts(file_system& files, const std::string& path) try {
   const auto checksum = in.take<std::uint32_t>();
   const auto rest = in.take_bytes(in.left());
   return checksum == crc32c(rest) ? std::string{rest} : std::string{};
-} catch (const io_error&) {
+} catch (const io_error& failure) {
+  if (failure.fault() == disk_fault::no_descriptors) // The file may be sound, and must not be replaced unread.
+    throw;
   return {};
 }
 

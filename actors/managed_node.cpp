@@ -20,6 +20,7 @@
 
 #include <cstdio>
 #include <cstdlib>
+#include <filesystem>
 #include <mutex>
 #include <optional>
 #include <random>
@@ -191,6 +192,10 @@ command_list list_of(std::vector<std::string> commands, std::function<void(std::
   return {std::move(commands), std::move(outcomes), shard};
 }
 
+node_config for_start(node_config config) {
+  return with_absolute_paths(with_ticket(std::move(config)));
+}
+
 /// An actor system that was made for one node.
 struct own_system {
   node_system_config config;
@@ -198,6 +203,14 @@ struct own_system {
 };
 
 } // namespace
+
+node_config with_absolute_paths(node_config config) {
+  auto& [certificate, key, ca, crl] = config.certificates;
+  for (auto* path : {&config.data_directory, &certificate, &key, &ca, &crl})
+    if (!path->empty())
+      *path = std::filesystem::absolute(*path).string();
+  return config;
+}
 
 node_options checked_options(const node_config& config) {
   return options_of(config, nullptr, nullptr);
@@ -353,22 +366,22 @@ struct node::inside {
 
 node::node(node_config config, std::shared_ptr<state_machine> machine) {
   require_machine(machine);
-  inside_ = std::make_unique<inside>(nullptr, with_ticket(std::move(config)), std::move(machine));
+  inside_ = std::make_unique<inside>(nullptr, for_start(std::move(config)), std::move(machine));
 }
 
 node::node(caf::actor_system& system, node_config config, std::shared_ptr<state_machine> machine) {
   require_machine(machine);
-  inside_ = std::make_unique<inside>(&system, with_ticket(std::move(config)), std::move(machine));
+  inside_ = std::make_unique<inside>(&system, for_start(std::move(config)), std::move(machine));
 }
 
 node::node(caf::actor_system& system, node_config config, std::shared_ptr<state_machine> machine,
            const typed_parts::typed_interface& typed)
-    : inside_{std::make_unique<inside>(&system, with_ticket(std::move(config)), std::move(machine), &typed)} {}
+    : inside_{std::make_unique<inside>(&system, for_start(std::move(config)), std::move(machine), &typed)} {}
 
 node::node(node_config config, std::shared_ptr<state_machine> machine, const sharding::setup& shards) {
   if (machine && machine->stored_checkpoint())
     throw std::invalid_argument{"sharded_node: the state machine has a state on disk"};
-  inside_ = std::make_unique<inside>(nullptr, with_ticket(with_shards(std::move(config), shards)), std::move(machine),
+  inside_ = std::make_unique<inside>(nullptr, for_start(with_shards(std::move(config), shards)), std::move(machine),
                                      nullptr, &shards);
 }
 

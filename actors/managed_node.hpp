@@ -10,6 +10,9 @@
 
 namespace troupe {
 
+/// Returns `config` with absolute paths. A node uses them for as long as it runs, also after a `chdir`.
+[[nodiscard]] node_config with_absolute_paths(node_config config);
+
 /// Returns the options of a node without a state machine. Throws `std::invalid_argument` or `tls_error`.
 [[nodiscard]] node_options checked_options(const node_config& config);
 

@@ -20,6 +20,11 @@ namespace troupe {
   return std::clamp<duration>(2 * last, std::chrono::milliseconds{500}, std::chrono::seconds{8});
 }
 
+/// Returns whether the process has reached a limit of the operating system. Free space would not help then.
+[[nodiscard]] inline bool is_resource_limit(disk_fault fault) {
+  return fault == disk_fault::no_descriptors || fault == disk_fault::file_too_large;
+}
+
 /// Returns the one of two faults that a node reports.
 [[nodiscard]] inline disk_fault graver(disk_fault one, disk_fault other) {
   constexpr auto lasting = disk_fault::missing_files;

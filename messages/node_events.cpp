@@ -28,6 +28,8 @@ constexpr event_wording event_wordings[] = {
     {"step_down", "no_inodes", "steps down: its disk has no free inodes."},
     {"step_down", "quota", "steps down: its disk has reached its quota."},
     {"step_down", "missing_files", "steps down: some of its files were deleted."},
+    {"step_down", "no_descriptors", "steps down: it is out of file descriptors."},
+    {"step_down", "file_too_large", "steps down: a file would exceed its size limit."},
     {"step_down", "disk_full", "steps down: its disk is full."},
     {"step_down", "", "steps down ({reason})."},
     {"log_cut", "", "deletes its entries from index {from} on: they conflict with those of leader {leader} (§5.3)."},

@@ -33,6 +33,7 @@ public:
   void rewind();
 
   [[nodiscard]] bool has_direct_writes() const { return file_->has_direct_writes(); }
+  [[nodiscard]] bool has_name(const std::string& path) const { return file_->has_name(path); }
 
 private:
   struct alignas(file::direct_block_bytes) block {

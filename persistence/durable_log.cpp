@@ -3,6 +3,7 @@
 #include "persistence/data_directory.hpp"
 #include "persistence/log_storage.hpp"
 
+#include <filesystem>
 #include <random>
 #include <utility>
 
@@ -107,6 +108,8 @@ private:
 
 std::shared_ptr<storage> open_durable_log(std::string directory, const durable_log_owner& owner,
                                           std::size_t segment_bytes) {
+  if (!directory.empty()) // The program may change its working directory later.
+    directory = std::filesystem::absolute(directory).string();
   std::random_device dice; // For the identity of a new directory.
   return std::make_shared<durable_log>(std::move(directory), owner, segment_bytes, draw_uuid(dice));
 }

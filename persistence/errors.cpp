@@ -1,5 +1,7 @@
 #include "persistence/errors.hpp"
 
+#include "messages/disk_space.hpp"
+
 #include <cerrno>
 #include <system_error>
 #include <utility>
@@ -13,7 +15,14 @@ std::string advised(const std::string& reason, const std::string& remedy) {
 }
 
 disk_fault fault_of_number(int number) {
-  return number == ENOSPC ? disk_fault::no_space : number == EDQUOT ? disk_fault::quota : disk_fault::none;
+  switch (number) {
+  case ENOSPC: return disk_fault::no_space;
+  case EDQUOT: return disk_fault::quota;
+  case EMFILE:
+  case ENFILE: return disk_fault::no_descriptors;
+  case EFBIG: return disk_fault::file_too_large;
+  default: return disk_fault::none;
+  }
 }
 
 } // namespace
@@ -28,11 +37,11 @@ io_error::io_error(std::string operation, std::string path, int number, disk_fau
       operation_{std::move(operation)}, path_{std::move(path)}, number_{number}, fault_{fault} {}
 
 bool io_error::is_lack_of_room() const {
-  return fault_ != disk_fault::none;
+  return fault_ != disk_fault::none && !is_resource_limit(fault_);
 }
 
 bool io_error::can_wait() const {
-  return is_lack_of_room() || number_ == ENOENT;
+  return fault_ != disk_fault::none || number_ == ENOENT;
 }
 
 disk_fault& last_disk_fault() {

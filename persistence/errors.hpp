@@ -30,9 +30,9 @@ public:
   [[nodiscard]] int number() const { return number_; }
   /// Is the disk, or what the user may have of it, full?
   [[nodiscard]] bool is_lack_of_room() const;
-  /// Returns what the disk lacks; `none` unless it `is_lack_of_room`.
+  /// Returns what the disk or the process lacks; `none` for any other error.
   [[nodiscard]] disk_fault fault() const { return fault_; }
-  /// Returns whether a running node tries again later: its disk is full, or a file was deleted under it.
+  /// Returns whether a running node tries again later: it has a `fault`, or a file was deleted under it.
   /// It must not end then, because its memory may hold the last copy.
   [[nodiscard]] bool can_wait() const;
   /// Returns whether a read failed because the device or the file system has lost the data.

@@ -25,7 +25,7 @@ void replace_durably(file_system& files, const std::string& path, std::string_vi
     files.rename(draft, path);
   } catch (const io_error& failure) {
     // Half a draft would take what room there is.
-    if (failure.is_lack_of_room())
+    if (failure.fault() != disk_fault::none)
       discard_file(files, draft);
     throw;
   }

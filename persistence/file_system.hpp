@@ -78,6 +78,9 @@ public:
 
   [[nodiscard]] virtual std::uint64_t size() const = 0;
   [[nodiscard]] virtual const std::string& path() const = 0;
+
+  /// Returns false if `path` leads to another file than this one, or to none.
+  [[nodiscard]] virtual bool has_name(const std::string& /*path*/) const { return true; }
 };
 
 /// A lock on a path, held until destroyed or until its process ends, however it ends.
@@ -110,6 +113,11 @@ public:
   [[nodiscard]] virtual std::vector<std::string> list(const std::string& directory) = 0;
 
   [[nodiscard]] virtual bool exists(const std::string& path) = 0;
+
+  /// Returns the size of a file; 0 if it is missing. The real file system needs no descriptor for that.
+  [[nodiscard]] virtual std::uint64_t size_of(const std::string& path) {
+    return exists(path) ? open(path, open_mode::read)->size() : 0;
+  }
 
   /// Returns how many bytes are free for this user where `path` lies; 0 if that is unknown.
   [[nodiscard]] virtual std::uint64_t free_bytes(const std::string& /*path*/) { return 0; }

@@ -139,6 +139,11 @@ void hint_file::sync() {
   unsynced_ = 0;
 }
 
+// Notes repair an emptied file, and a start accepts the first copy alone.
+bool hint_file::is_in_place() const {
+  return files_.size_of(path_) >= copy_bytes && file_->has_name(path_);
+}
+
 std::function<bool()> hint_file::plan_sync() {
   unsynced_ = 0;
   return [&files = files_, path = path_] {

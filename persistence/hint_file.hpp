@@ -97,6 +97,9 @@ public:
   /// Notes since the last sync, one that is on its way included.
   [[nodiscard]] std::uint64_t unsynced() const { return unsynced_; }
 
+  /// Returns false if the file was deleted, emptied or replaced.
+  [[nodiscard]] bool is_in_place() const;
+
   /// `sync` for another thread; counts as done. It returns false if there was no room: then the note is not durable.
   [[nodiscard]] std::function<bool()> plan_sync();
 

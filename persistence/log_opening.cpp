@@ -45,7 +45,12 @@ recovered_log read(file_system& files, const std::string& directory, const log_o
 /// Returns the error for an `operation` that has just found no room.
 io_error no_room_to(const char* operation, const std::string& directory) {
   const auto fault = std::max(last_disk_fault(), disk_fault::no_space);
-  return {operation, directory, fault == disk_fault::quota ? EDQUOT : ENOSPC, fault};
+  switch (fault) {
+  case disk_fault::quota: return {operation, directory, EDQUOT};
+  case disk_fault::no_descriptors: return {operation, directory, EMFILE};
+  case disk_fault::file_too_large: return {operation, directory, EFBIG};
+  default: return {operation, directory, ENOSPC, fault};
+  }
 }
 
 } // namespace
@@ -144,8 +149,13 @@ void log_storage::adopt(recovered_log log) {
       hint_->note_twice(says);
       hint_->sync();
     });
-  for (const auto& [number, salt] : log.salts)
-    segments_[number] = std::make_shared<segment_in_use>(segment_in_use{salt});
+  for (const auto& [number, salt] : log.salts) {
+    segment_in_use found{salt};
+    const auto path = directory_ + "/" + segment_name(number);
+    static_cast<void>(if_readable([&] { found.size_bytes = files_.size_of(path); })); // It may have been skipped.
+    segments_[number] = std::make_shared<segment_in_use>(found);
+  }
+  first_unchecked_ = log.end->segment.number;
   // A skipped segment stays in the hint until it retires. Before that, the new starts may not be durable.
   segments_.try_emplace(log.hint->says.first_segment, std::make_shared<segment_in_use>());
   auto segment = files_.open(directory_ + "/" + segment_name(log.end->segment.number), open_mode::update);

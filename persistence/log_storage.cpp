@@ -1,5 +1,6 @@
 #include "persistence/log_storage.hpp"
 
+#include "messages/disk_space.hpp"
 #include "messages/mutant.hpp"
 #include "persistence/record_reader.hpp"
 #include "troupe/assert.hpp"
@@ -105,7 +106,7 @@ bool log_storage::save_votes() {
     votes_.flush();
     votes_.sync();
   };
-  return if_room(save) || (supply_.give_up_reserve() && if_room(save));
+  return if_room(save) || (!is_resource_limit(last_disk_fault()) && supply_.give_up_reserve() && if_room(save));
 }
 
 /// Puts the writes into the log, in order, up to the first record that there is no room for.
@@ -270,7 +271,7 @@ segment_header log_storage::next_header(std::uint32_t number, std::uint64_t size
 
 void log_storage::enter(const segment_header& header, std::unique_ptr<file> segment) {
   tail_.enter(header, std::move(segment));
-  segments_[header.number] = std::make_shared<segment_in_use>(segment_in_use{header.salt});
+  segments_[header.number] = std::make_shared<segment_in_use>(segment_in_use{header.salt, header.size_bytes});
   has_ample_space_ = options_.ample_bytes != 0 && files_.free_bytes(directory_) >= options_.ample_bytes;
 }
 
@@ -288,7 +289,7 @@ resolved_read log_storage::resolve(const log_range& range) const {
   const auto found = groups_.find(range.group);
   TROUPE_ASSERT(found != groups_.end(), "the group has entries");
   const auto& log = found->second;
-  resolved_read what{directory_, range.group, {}, {}, range.first, range.last, range.max_bytes};
+  resolved_read what{directory_, range.group, {}, {}, range.first, range.last, range.max_bytes, first_unchecked_};
   for (const auto& place : log.locate(range.first, range.last, range.max_bytes)) {
     if (what.records.empty() || what.records.back().place.segment != place.segment)
       what.segments.push_back(segments_.at(place.segment));
@@ -358,13 +359,15 @@ bool log_storage::is_full() const {
 
 // Compaction raises no alarm: a chore removes only files that the log has outgrown before.
 std::optional<std::string> log_storage::find_missing_file() try {
-  auto paths = options_.needed_files;
-  paths.insert(paths.end(), {votes_.path(), hint_path(directory_)});
-  for (auto each = segments_.lower_bound(oldest_needed()); each != segments_.end(); ++each)
-    paths.push_back(directory_ + "/" + segment_name(each->first));
-  for (const auto& path : paths)
-    if (!files_.exists(path))
+  for (const auto& path : options_.needed_files)
+    if (files_.size_of(path) == 0)
       return path;
+  if (!votes_.is_in_place())
+    return votes_.path();
+  if (!hint_->is_in_place())
+    return hint_path(directory_);
+  if (auto path = find_missing_segment())
+    return path;
   std::map<group_id, log_index> starts;
   for (const auto& [group, log] : groups_)
     if (log.start().before.index > log_index{})
@@ -372,6 +375,23 @@ std::optional<std::string> log_storage::find_missing_file() try {
   return snapshots_.find_missing(starts);
 } catch (const io_error&) {
   return std::nullopt; // A failed look proves nothing. For example, the process may be out of descriptors.
+}
+
+/// A segment keeps its size. Writes to an emptied one make it long again, but leave a hole where its header was.
+std::optional<std::string> log_storage::find_missing_segment() {
+  const auto last = tail_.segment().number;
+  const auto path_of = [this](std::uint32_t number) { return directory_ + "/" + segment_name(number); };
+  const auto first_needed = oldest_needed();
+  if (!tail_.has_name(path_of(last)))
+    return path_of(last);
+  for (auto each = segments_.lower_bound(first_needed); each != segments_.end(); ++each)
+    if (files_.size_of(path_of(each->first)) < std::max<std::uint64_t>(each->second->size_bytes, 1))
+      return path_of(each->first);
+  for (auto number = std::max(first_needed, first_unchecked_); number <= last; ++number)
+    if (!has_header(*files_.open(path_of(number), open_mode::read)))
+      return path_of(number);
+  first_unchecked_ = last;
+  return std::nullopt;
 }
 
 std::optional<chore> log_storage::when_idle() {

@@ -111,6 +111,7 @@ public:
 
   [[nodiscard]] bool checks_files() const override { return !options_.needed_files.empty(); }
   /// Looks for the segments, the votes, the hint, each group's snapshot, and `log_options::needed_files`.
+  /// A file also counts as missing if it was emptied, or replaced while the log writes to it.
   [[nodiscard]] std::optional<std::string> find_missing_file() override;
 
   /// Measured whenever a segment is added.
@@ -162,6 +163,7 @@ private:
   void enter(const segment_header& header, std::unique_ptr<file> segment);
   [[nodiscard]] std::optional<chore> retire_prefix();
   void look_after_leaving();
+  [[nodiscard]] std::optional<std::string> find_missing_segment();
   [[nodiscard]] std::uint32_t oldest_needed() const;
   [[nodiscard]] log_hint hint() const;
   [[nodiscard]] resolved_read resolve(const log_range& range) const;
@@ -181,6 +183,8 @@ private:
   log_tail tail_;
   /// From the first of the log to the one it goes on in.
   std::map<std::uint32_t, std::shared_ptr<const segment_in_use>> segments_;
+  /// Segments from this one on may have been written since their headers were last checked.
+  std::uint32_t first_unchecked_ = 0;
   /// The last loss that the log was cut for, as far as the hint may know.
   std::uint64_t cut_for_ = 0;
   /// Where groups begin anew of whose log nothing is left that is one.

@@ -65,6 +65,8 @@ public:
   /// Returns a moving average of the bytes that one sync has covered.
   [[nodiscard]] std::uint64_t usual_sync_bytes() const { return usual_sync_bytes_; }
   [[nodiscard]] bool has_direct_writes() const { return segment_->has_direct_writes(); }
+  /// Returns whether `path` still leads to the segment.
+  [[nodiscard]] bool has_name(const std::string& path) const { return segment_->has_name(path); }
 
 private:
   void rewind();

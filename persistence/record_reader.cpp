@@ -5,6 +5,7 @@
 #include "troupe/assert.hpp"
 
 #include <algorithm>
+#include <cerrno>
 #include <memory>
 #include <utility>
 
@@ -58,21 +59,32 @@ public:
   segment_reader(file_system& files, const resolved_read& what) : files_{files}, what_{what} {}
 
   /// The batch of the `i`th wanted record; called in order.
-  entry_batch read(std::size_t i) {
+  entry_batch read(std::size_t i) try {
     const auto& wanted = what_.records[i];
     if (i >= run_end_)
       read_run(i);
     const auto within = offset_of(wanted.place) - run_offset_;
     return check_record(file_->path(), what_.group, wanted,
                         run_.part(within, record_header_bytes + wanted.place.payload_bytes));
+  } catch (const storage_error&) {
+    if (was_emptied())
+      throw io_error{"read the emptied file", file_->path(), ENOENT};
+    throw;
   }
 
 private:
+  /// True only where `log_storage::find_missing_file` reports the segment, too. Anything else is damage.
+  [[nodiscard]] bool was_emptied() const {
+    const bool is_short = opened_ <= what_.segments.size() && file_->size() < what_.segments[opened_ - 1]->size_bytes;
+    return (is_short || open_ >= what_.first_unchecked) && !has_header(*file_);
+  }
+
   void read_run(std::size_t i) {
     const auto& first = what_.records[i].place;
     if (!file_ || open_ != first.segment) {
       file_ = files_.open(what_.directory + "/" + segment_name(first.segment), open_mode::read);
       open_ = first.segment;
+      ++opened_;
     }
     run_end_ = i + run_length(what_.records, i);
     run_offset_ = offset_of(first);
@@ -86,6 +98,7 @@ private:
   const resolved_read& what_;
   std::unique_ptr<file> file_;
   std::uint32_t open_ = 0;
+  std::size_t opened_ = 0; ///< Segments so far.
   shared_bytes run_;
   std::uint64_t run_offset_ = 0;
   std::size_t run_end_ = 0;

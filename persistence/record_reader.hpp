@@ -16,6 +16,7 @@ namespace troupe {
 /// A segment that entries may be read from. It leaves the log only when nobody but the log holds this.
 struct segment_in_use {
   std::uint32_t salt = 0;
+  std::uint64_t size_bytes = 0; ///< 0 if the start has skipped it.
 };
 
 /// A record to read, and what it must turn out to be.
@@ -38,10 +39,12 @@ struct resolved_read {
   log_index first;
   log_index last;
   std::size_t max_bytes = 0;
+  /// A segment from this one on may have been emptied, and have its old size again.
+  std::uint32_t first_unchecked = ~std::uint32_t{0};
 };
 
 /// Reads, verifies and cuts to the range. Throws `storage_error`, naming file and offset, if a record is not what was
-/// asked for or does not match its checksums.
+/// asked for or does not match its checksums. An emptied segment fails like a deleted one, with ENOENT.
 [[nodiscard]] std::vector<entry_batch> read_records(file_system& files, const resolved_read& what);
 
 } // namespace troupe

@@ -101,9 +101,10 @@ std::shared_ptr<storage> replica_directory::create(group_id group, const std::ve
     save(std::move(next));
     return made;
   } catch (const io_error& failure) {
-    if (!failure.is_lack_of_room())
+    if (failure.fault() == disk_fault::none)
       throw;
-    is_unlisting_due_ = read_list(files_, data_directory_).replicas.contains(group);
+    is_unlisting_due_ = true; // Unless the list can be read now.
+    unless_full([&] { is_unlisting_due_ = read_list(files_, data_directory_).replicas.contains(group); });
     unlisted_.push_back(group);
     unless_full([this] { finish_removals(); }); // Half a replica would take what space there is.
     throw;

@@ -1,5 +1,6 @@
 #include "persistence/segment.hpp"
 
+#include "messages/disk_space.hpp"
 #include "persistence/little_endian.hpp"
 #include "persistence/readable_part.hpp"
 #include "persistence/zero_file.hpp"
@@ -140,6 +141,12 @@ bool holds_only_zeros(file_system& files, const std::string& path) {
   return source.is_zero_from(0) && !source.unreadable_at();
 }
 
+bool has_header(file& segment) {
+  std::string header(segment_header_bytes, '\0');
+  header.resize(segment.read_at(0, header));
+  return !is_zero(header);
+}
+
 std::unique_ptr<file> make_segment(file_system& files, const std::string& directory, const segment_header& header,
                                    segment_source source) {
   const auto name = directory + "/" + segment_name(header.number);
@@ -148,6 +155,8 @@ std::unique_ptr<file> make_segment(file_system& files, const std::string& direct
   const auto put_header = [&] {
     return if_room([&] {
       auto target = files.open(draft, open_mode::update);
+      if (target->size() < header.size_bytes) // Somebody has emptied the spare or the reserve.
+        target->allocate(header.size_bytes);
       target->write_at(0, encode_segment_header(header));
       target->sync_data();
       files.rename(draft, name);
@@ -170,7 +179,8 @@ std::unique_ptr<file> make_segment(file_system& files, const std::string& direct
     // Known by its name only: under any crash it is either still what it was, or a segment with a header.
     draft = source == segment_source::spare ? spare_path(directory) : reserve_path(directory);
     if (!put_header()) {
-      discard_file(files, draft); // It is shared with a copy, or the directory needs its room for the new name.
+      if (!is_resource_limit(last_disk_fault()))
+        discard_file(files, draft); // It is shared with a copy, or the directory needs its room for the new name.
       return nullptr;
     }
     break;

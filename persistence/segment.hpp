@@ -113,6 +113,9 @@ struct segment_header {
 /// Is there no byte but 0 in the file? Slow: it reads it all.
 [[nodiscard]] bool holds_only_zeros(file_system& files, const std::string& path);
 
+/// Returns false if the file was emptied, even if later writes have made it long again.
+[[nodiscard]] bool has_header(file& segment);
+
 /// Does what a start cannot do without, once more at the expense of the reserve if there is no room. The log finds out
 /// that it is gone.
 template <class Work>
@@ -137,7 +140,7 @@ enum class segment_source {
 };
 
 /// Makes a segment and returns it open for writing. Its header is durable; the caller syncs its name. Returns null if
-/// there is no room for it. A spare or reserve that was tried is then gone.
+/// there is no room for it. A spare or reserve that was tried is then gone, unless a resource limit was the cause.
 [[nodiscard]] std::unique_ptr<file> make_segment(file_system& files, const std::string& directory,
                                                  const segment_header& header, segment_source source);
 

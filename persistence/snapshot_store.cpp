@@ -170,7 +170,8 @@ std::optional<std::string> snapshot_store::find_missing(const std::map<group_id,
   for (int listings = 0; listings < 2 && !uncovered.empty(); ++listings)
     for (const auto& each : list_if_there(files_, directory_))
       if (const auto name = to_snapshot_name(each);
-          name && starts.contains(name->group) && name->at.index >= starts.at(name->group))
+          name && starts.contains(name->group) && name->at.index >= starts.at(name->group)
+          && files_.size_of(directory_ + "/" + each) > 0)
         uncovered.erase(name->group);
   if (uncovered.empty())
     return std::nullopt;
@@ -204,7 +205,7 @@ snapshot_write_plan snapshot_store::plan_write(group_id group, const snapshot_ma
     const auto directory = directory_of(path);
     if (!files.exists(directory) && files.exists(directory_of(directory)))
       unless_full([&] { files.make_directories(directory); });
-    discard_abandoned_drafts(files, directory, in_use);
+    unless_full([&] { discard_abandoned_drafts(files, directory, in_use); });
     const auto draft = path + "." + std::to_string(*number) + std::string{draft_suffix};
     return create_snapshot_file(files, path, draft, header, number);
   };
@@ -223,7 +224,7 @@ snapshot_read_plan snapshot_store::plan_read(group_id group, log_index index, bo
       return is_needed ? std::make_exception_ptr(deleted_snapshot{path, why})
                        : std::make_exception_ptr(storage_error{path, why});
     };
-    if (!wanted)
+    if (!wanted || files.size_of(path) == 0)
       std::rethrow_exception(missing());
     try {
       auto snapshot = std::make_unique<snapshot_file>(files, path, owner);

@@ -228,6 +228,16 @@ void vote_file::sync() {
   unsynced_ = false;
 }
 
+// A `create` that has failed after its rename leaves the old handle. Nothing is written through it any more.
+bool vote_file::is_in_place() const {
+  if (files_.size_of(path()) < offset_of(0, copies))
+    return false;
+  if (slots_.size() > capacity_)
+    return true;
+  std::string magic(vote_magic.size(), '\0'); // A vote in the last slot gives an emptied file its old size.
+  return file_->has_name(path()) && file_->read_at(0, magic) == magic.size() && !is_zero(magic);
+}
+
 std::uint64_t vote_file::offset_of(std::uint32_t number, std::size_t copy) const {
   return header_bytes + (copy * capacity_ + number) * vote_sector_bytes;
 }

@@ -96,6 +96,9 @@ public:
 
   [[nodiscard]] std::string path() const { return directory_ + "/votes"; }
 
+  /// Returns false if the file was deleted, emptied or replaced.
+  [[nodiscard]] bool is_in_place() const;
+
 private:
   struct slot {
     group_id group;

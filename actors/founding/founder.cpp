@@ -61,13 +61,13 @@ private:
       note(*out.note);
   }
 
-  /// A full disk is a state and no failure: the next look tries again.
+  /// A full disk or a lack of descriptors is no failure: the next look tries again.
   void note(founding_standing what) {
     unnoted_.reset();
     try {
       parts_.directory->remember_standing(what);
     } catch (const io_error& failure) {
-      if (!failure.is_lack_of_room())
+      if (!failure.can_wait())
         return fail(failure);
       if (const auto times = throttle_.times("full", clock().now()); times > 0)
         logs().warn("event=founding_not_noted times={} why={}", times, in_log_quotes(failure.what()));

@@ -1,60 +1,55 @@
 #include "actors/link/resolver.hpp"
 
-#include "actors/loop/escaped_exception.hpp"
-
+#include <exception>
+#include <string>
+#include <thread>
 #include <utility>
 
 namespace troupe {
 
 namespace {
 
-struct resolve {};
+addresses_resolved resolve_now(const endpoint& where, std::uint64_t attempt) {
+  auto found = resolve_addresses(where);
+  addresses_resolved news;
+  news.attempt = attempt;
+  if (auto* addresses = std::get_if<std::vector<socket_address>>(&found))
+    news.addresses = std::move(*addresses);
+  else
+    news.trouble = std::move(std::get<std::string>(found));
+  return news;
+}
 
-using resolver_actor = caf::typed_actor<caf::reacts_to<resolve>>;
-
-} // namespace
-
-} // namespace troupe
-
-TROUPE_LOCAL_MESSAGE(resolve)
-
-namespace troupe {
-
-namespace {
-
-class resolver : public resolver_actor::base {
-public:
-  resolver(caf::actor_config& config, endpoint where, std::uint64_t attempt, dialer_actor asker)
-      : resolver_actor::base{config}, where_{std::move(where)}, attempt_{attempt}, asker_{std::move(asker)} {
-    watch_exceptions(*this);
-  }
-
-private:
-  behavior_type make_behavior() override {
-    return {[this](resolve) { answer(); }};
-  }
-
-  void answer() {
-    auto found = resolve_addresses(where_);
-    addresses_resolved news;
-    news.attempt = attempt_;
-    if (auto* addresses = std::get_if<std::vector<socket_address>>(&found))
-      news.addresses = std::move(*addresses);
-    else
-      news.trouble = std::move(std::get<std::string>(found));
-    send(std::exchange(asker_, nullptr), std::move(news));
-    quit();
-  }
-
-  endpoint where_;
-  std::uint64_t attempt_;
-  dialer_actor asker_;
-};
+void report_failure(const dialer_actor& asker, const endpoint& where, std::uint64_t attempt, const char* cause,
+                    const std::exception& failure) {
+  addresses_resolved news;
+  news.attempt = attempt;
+  news.trouble = "cannot look up " + where.host + ": " + cause + failure.what();
+  caf::anon_send(asker, std::move(news));
+}
 
 } // namespace
 
+// The thread shares nothing, and sends one message. It is no detached actor: if CAF cannot start the thread of one,
+// its system waits for that thread for ever.
 void spawn_resolver(caf::actor_system& system, const endpoint& where, std::uint64_t attempt, dialer_actor asker) {
-  caf::anon_send(system.spawn<resolver, caf::detached>(where, attempt, std::move(asker)), resolve{});
+  system.inc_detached_threads();
+  try {
+    std::thread{[&system, where, attempt, asker]() mutable {
+      system.thread_started();
+      try {
+        caf::anon_send(asker, resolve_now(where, attempt));
+      } catch (const std::exception& failure) {
+        report_failure(asker, where, attempt, "", failure);
+      }
+      asker = nullptr; // The system may end after the next two calls.
+      system.thread_terminates();
+      system.dec_detached_threads();
+    }}.detach();
+  } catch (const std::exception& failure) {
+    system.dec_detached_threads();
+    report_failure(asker, where, attempt, "no thread could start: ", failure);
+  }
 }
 
 } // namespace troupe

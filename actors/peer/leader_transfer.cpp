@@ -20,7 +20,9 @@ next_role leader::yield_if_full() {
   const auto next = peer_.room.is_full ? successor(nobody) : nobody;
   if (next == nobody)
     return {};
-  peer_.warn("event=step_down reason=disk_full heir=", next, " cause=", std::string{name_of(peer_.room.cause)});
+  peer_.warn(is_resource_limit(peer_.room.cause) ? "event=step_down reason=resource_limit heir="
+                                                 : "event=step_down reason=disk_full heir=",
+             next, " cause=", std::string{name_of(peer_.room.cause)});
   peer_.disk.send(timeout_now{peer_.to(next)});
   return {next_role::follower};
 }

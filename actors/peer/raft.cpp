@@ -250,10 +250,13 @@ void raft::handle(const persisted& report) {
 void raft::handle_always(const disk_room& report) {
   if (report.fault() == peer_.room.fault() || peer_.room.fault() == disk_fault::missing_files)
     return;
+  const bool was_at_limit = is_resource_limit(peer_.room.fault());
   peer_.room = report;
   deferred_elections_ = 0;
   if (!report.is_full)
-    peer_.info("event=disk_has_room");
+    peer_.info(was_at_limit ? "event=resource_limit_passed" : "event=disk_has_room");
+  else if (is_resource_limit(report.cause))
+    peer_.warn("event=resource_limit commands=refused cause=", std::string{name_of(report.cause)});
   else if (report.cause != disk_fault::missing_files)
     peer_.warn("event=disk_full commands=refused cause=", std::string{name_of(report.cause)});
   else if (!report.missing_file.empty()) // Otherwise another group of this node has found the file, and logged it.

@@ -1,5 +1,7 @@
 #include "actors/persister/disk_worker.hpp"
 
+#include "actors/log_quotes.hpp"
+#include "actors/logging.hpp"
 #include "actors/persister/background_pace.hpp"
 #include "messages/drop_queue.hpp"
 #include "messages/snapshot_content.hpp"
@@ -11,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <new>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,10 +38,11 @@ struct writing {
 constexpr std::size_t step_bytes = std::size_t{64} << 10;
 
 constexpr auto pause_without_space = std::chrono::milliseconds{500};
+constexpr const char* no_memory = "out of memory";
 
 /// A snapshot that is being read back.
 struct checking {
-  snapshot_listener to;
+  carry_out_job request; ///< It comes again if memory runs out.
   snapshot_checked report;
   snapshot_state content;
 };
@@ -65,7 +69,7 @@ public:
   behavior_type make_behavior() override {
     return {
         [this](const carry_out_read& m) {
-          guarded([&] { retry_if_full(m, [&] { send(m.to, log_read{m.group, m.ticket, m.plan()}); }); });
+          guarded([&] { retry_if_short(m, [&] { send(m.to, log_read{m.group, m.ticket, m.plan()}); }); });
         },
         [this](const carry_out_chore& m) {
           guarded([&] {
@@ -114,9 +118,7 @@ private:
   void begin(const carry_out_job& m, const check_snapshot& what) {
     snapshot_checked report{what.group, what.index, {}};
     try {
-      retry_if_full(m, [&] { jobs_.push_back(checking{m.job.from, report, snapshot_state{m.read()}}); });
-    } catch (const std::bad_alloc&) {
-      throw; // That is no damage.
+      retry_if_short(m, [&] { jobs_.push_back(checking{m, report, snapshot_state{m.read()}}); });
     } catch (const std::exception& failure) {
       report.trouble = failure.what();
       send(m.job.from, std::move(report));
@@ -188,6 +190,10 @@ private:
     } catch (const snapshot_abandoned& abandoned) {
       job.report.trouble = abandoned.what();
       job.report.lacks_memory = true;
+    } catch (const std::bad_alloc&) {
+      job.sink.reset();
+      job.report.trouble = no_memory;
+      job.report.lacks_memory = true;
     }
     if (!job.report.trouble.empty() || job.report.fault != disk_fault::none) {
       send(job.to, std::move(job.report));
@@ -204,14 +210,15 @@ private:
 
   bool advance(checking& job) {
     try {
-      if (!job.content.next_chunk().empty())
+      bool has_more = false;
+      if (retry_if_short(job.request, [&] { has_more = !job.content.next_chunk().empty(); }))
+        return false;
+      if (has_more)
         return true;
-    } catch (const std::bad_alloc&) {
-      throw; // That is no damage.
     } catch (const std::exception& failure) {
       job.report.trouble = failure.what();
     }
-    send(job.to, std::move(job.report));
+    send(job.request.job.from, std::move(job.report));
     return false;
   }
 
@@ -247,10 +254,8 @@ private:
   void begin(const carry_out_job& m, const fetch_piece& what) {
     piece_read report{what, {}, {}};
     try {
-      if (retry_if_full(m, [&] { report.bytes = shared_bytes{m.read()->read(what.offset, what.max_bytes)}; }))
+      if (retry_if_short(m, [&] { report.bytes = shared_bytes{m.read()->read(what.offset, what.max_bytes)}; }))
         return;
-    } catch (const std::bad_alloc&) {
-      throw; // That is no damage.
     } catch (const std::exception& failure) {
       report.trouble = failure.what();
     }
@@ -289,6 +294,8 @@ private:
       send(m.job.from, piece_stored{piece.group, piece.what, piece.offset + piece.bytes.size(), false});
     } catch (const out_of_space& full) {
       fail(full.what(), full.cause);
+    } catch (const std::bad_alloc&) {
+      fail(no_memory);
     }
   }
 
@@ -308,7 +315,7 @@ private:
     state_built report;
     try {
       std::unique_ptr<snapshot_reader> source;
-      if (retry_if_full(m, [&] { source = m.read(); }))
+      if (retry_if_short(m, [&] { source = m.read(); }))
         return;
       snapshot_state state{std::move(source)};
       report.level = state.head().level;
@@ -328,14 +335,29 @@ private:
     send(m.job.from, std::move(report));
   }
 
-  /// Some file systems need space even to open a file for reading, and a deleted segment may be put back.
-  /// Returns whether `request` will come again.
+  /// A read needs a descriptor and memory, and on some file systems even space. A deleted segment may be put back.
+  /// None of that is damage. Returns whether `request` will come again.
   template <class Request, class F>
-  bool retry_if_full(const Request& request, F&& work) {
-    const bool is_full = !if_room(work);
-    if (is_full)
-      delayed_send(this, pause_without_space, request);
-    return is_full;
+  bool retry_if_short(const Request& request, F&& work) {
+    try {
+      work();
+      return false;
+    } catch (const io_error& failure) {
+      if (!failure.can_wait())
+        throw;
+      log_delay(failure.what());
+    } catch (const std::bad_alloc&) {
+      log_delay(no_memory);
+    }
+    delayed_send(this, pause_without_space, request);
+    return true;
+  }
+
+  void log_delay(const char* why) {
+    if (clock().now() < logs_again_at_)
+      return;
+    logs_again_at_ = clock().now() + std::chrono::minutes{1};
+    logs().warn("event=read_delayed why={}", in_log_quotes(why));
   }
 
   template <class F>
@@ -349,6 +371,7 @@ private:
   }
 
   fatal_handler on_fatal_;
+  instant logs_again_at_ = instant::min();
   drop_queue dropped_;
   std::deque<std::variant<writing, checking>> jobs_; ///< They take turns.
   std::map<group_id, receiving> receptions_;

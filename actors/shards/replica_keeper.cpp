@@ -8,6 +8,8 @@
 #include "messages/mutant_names.hpp"
 #include "persistence/replica_directory.hpp"
 
+#include <system_error>
+
 namespace troupe::sharding {
 
 namespace {
@@ -99,6 +101,7 @@ public:
 
   void on_exit() override {
     replicas_.clear();
+    unstarted_.clear();
     loans_.clear();
     parts_ = {};
   }
@@ -174,19 +177,30 @@ private:
         if (is_deleted(group))
           replicas_.contains(group) ? send(replicas_.at(group).peer, stop_peer{}) : remove(group);
       directory.finish_removals();
+      start_created();
       for (const auto& [id, group] : map_->groups)
         if (is_member(group)
             && (TROUPE_MUTANT(recreates_deleted_replica) ? !directory.list().replicas.contains(id)
                                                          : id > directory.list().highest)) {
-          adopt(make_replica(system(), parts_, this, id, directory.create(id, group.members)));
-          logs().info("event=replica_created group={}", id.value());
+          unstarted_.emplace(id, directory.create(id, group.members));
+          start_created();
         }
       if (std::exchange(pause_, {}) != duration{})
         send(parts_.shard_actor, disk_room{false});
     });
   }
 
+  /// A replica's actors need descriptors and threads of their own, so this may fail after its log is listed.
+  void start_created() {
+    for (; !unstarted_.empty(); unstarted_.erase(unstarted_.begin())) {
+      const auto& [group, store] = *unstarted_.begin();
+      adopt(make_replica(system(), parts_, this, group, store));
+      logs().info("event=replica_created group={}", group.value());
+    }
+  }
+
   void remove(group_id group) {
+    unstarted_.erase(group);
     parts_.directory->remove(group);
     logs().info("event=replica_deleted group={}", group.value());
   }
@@ -204,21 +218,29 @@ private:
     match_replicas();
   }
 
-  /// Runs `work`. A full disk or a deleted file only delays it. Any other failure ends the node.
+  /// Runs `work`. A shortage or a deleted file only delays it. Any other failure ends the node.
   void guarded(const auto& work) {
     try {
       work();
     } catch (const io_error& failure) {
-      failure.can_wait() ? wait_for_room(failure) : parts_.node.on_fatal(failure.what());
+      failure.can_wait() ? wait_for_room(failure, failure.fault()) : parts_.node.on_fatal(failure.what());
+    } catch (const std::system_error& failure) {
+      const auto code = failure.code();
+      if (code == std::errc::too_many_files_open || code == std::errc::too_many_files_open_in_system)
+        wait_for_room(failure, disk_fault::no_descriptors);
+      else if (code == std::errc::resource_unavailable_try_again) // No thread could start.
+        wait_for_room(failure, disk_fault::none);
+      else
+        parts_.node.on_fatal(failure.what());
     } catch (const std::exception& failure) {
       parts_.node.on_fatal(failure.what());
     }
   }
 
-  void wait_for_room(const io_error& failure) {
+  void wait_for_room(const std::exception& failure, disk_fault fault) {
     if (const auto times = logged_.times("full", clock().now()); times > 0)
       logs().warn("event=replica_not_created times={} why={}", times, in_log_quotes(failure.what()));
-    send(parts_.shard_actor, disk_room{failure.is_lack_of_room(), failure.fault()});
+    send(parts_.shard_actor, disk_room{fault != disk_fault::none, fault});
     pause_ = next_pause_for_space(pause_);
     waits_for_disk_space_ = true;
     delayed_send(this, pause_, room_due{});
@@ -227,6 +249,7 @@ private:
   keeper_parts parts_;
   std::shared_ptr<const shard_map> map_;
   std::map<group_id, replica_made> replicas_;
+  std::map<group_id, std::shared_ptr<storage>> unstarted_; ///< Listed, but without actors yet.
   std::map<shard_id, loan> loans_;
   log_throttle logged_;
   duration pause_{}; ///< After the last try. 0 unless that found no space.

@@ -54,6 +54,7 @@ int main(int argc, char** argv) {
   end_on_signals_as_init();
   // A client that hangs up must not end a node.
   std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGXFSZ, SIG_IGN); // Nor must output beyond `ulimit -f`.
   const std::vector<std::string> arguments{argv + 1, argv + argc};
   auto parsed = parse_and_warn(arguments);
   if (auto end = std::get_if<early_end>(&parsed)) {

@@ -34,6 +34,8 @@ std::string advice_for_disk(disk_fault fault) {
   switch (fault) {
   case disk_fault::no_inodes: return "delete many files on that disk, however small, until df -i shows free inodes";
   case disk_fault::quota: return "raise the quota, or delete other files that count towards it";
+  case disk_fault::no_descriptors: return "close files or connections in that process, or raise its ulimit -n";
+  case disk_fault::file_too_large: return "raise ulimit -f of that process, or use a file system for larger files";
   default: return "free some space on that disk, or enlarge it";
   }
 }
@@ -274,8 +276,8 @@ void diagnosis::check_files(const shard_map* shards) {
     const auto is_lost = [&](const auto& group) {
       return shards->is_in_use(group.first) && lacks_majority(group.second.members);
     };
-    const auto text =
-        node_name(id) + " has lost files that a restart needs: " + one.report->missing_file + " is missing";
+    const auto text = node_name(id) + " has lost files that a restart needs: " + one.report->missing_file
+        + " is missing, emptied or replaced";
     if (lacks_majority(voters) || (shards != nullptr && std::ranges::any_of(shards->groups, is_lost)))
       problems_.push_back({"files_missing", id, text, "memory may hold the last copy:", remedy::back_up_and_restore});
     else
@@ -413,7 +415,8 @@ void diagnosis::check_disk(const member_health& one) {
   if (one.fault() == disk_fault::missing_files)
     return; // `check_files` has named it.
   if (one.is_disk_full.value_or(false))
-    problems_.push_back({"disk_full", id, disk + ' ' + std::string{in_words(one.fault())},
+    problems_.push_back({is_resource_limit(one.fault()) ? "resource_limit" : "disk_full", id,
+                         disk + ' ' + std::string{in_words(one.fault())},
                          advice_for_disk(one.fault()) + "; delete nothing in the data directory"});
   else if (one.report && one.report->sync_pending_for >= hanging_sync)
     problems_.push_back({"disk_hangs", id,

@@ -144,9 +144,17 @@ void health_monitor::log_disks(std::vector<log_line>& lines, instant now) {
     const auto* report = one.recent_report(now);
     const bool knows_cause = report != nullptr && report->full_disk_cause != disk_fault::none;
     const auto cause = knows_cause ? " cause=" + std::string{name_of(report->full_disk_cause)} : "";
-    if (const bool is_full = own_.has_full_disk(id); std::exchange(one.is_logged_full, is_full) != is_full)
-      lines.push_back(
-          {is_full, is_full ? "event=follower_disk_full" + node + cause : "event=follower_disk_has_room" + node});
+    // The follower's report comes later than its refusals, and only the report has the cause.
+    const bool is_full =
+        own_.has_full_disk(id) && (one.is_logged_full || report == nullptr || report->has_full_disk(id));
+    if (std::exchange(one.is_logged_full, is_full) != is_full) {
+      if (is_full)
+        one.is_at_resource_limit = knows_cause && is_resource_limit(report->full_disk_cause);
+      const auto* begun = one.is_at_resource_limit ? "event=follower_resource_limit" : "event=follower_disk_full";
+      const auto* ended =
+          one.is_at_resource_limit ? "event=follower_resource_limit_passed" : "event=follower_disk_has_room";
+      lines.push_back({is_full, is_full ? (begun + node).append(cause) : ended + node});
+    }
     if (report != nullptr)
       log_pace(lines, id, *report, one.logged_pace);
   }

@@ -60,6 +60,7 @@ private:
     std::map<std::pair<std::int64_t, std::string>, instant> events; ///< Those of `report`, by this node's clock.
     disk_pace logged_pace = disk_pace::normal;
     bool is_logged_full = false;
+    bool is_at_resource_limit = false; ///< When it was last logged as full.
 
     [[nodiscard]] const health_report* recent_report(instant now) const;
   };

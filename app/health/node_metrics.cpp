@@ -38,7 +38,8 @@ metric_value clock_errors_by_member(from s) {
 
 metric_value full_disk_by_cause(from s) {
   labelled_values all{"cause"};
-  for (const auto each : {disk_fault::no_space, disk_fault::no_inodes, disk_fault::quota, disk_fault::missing_files})
+  for (const auto each : {disk_fault::no_space, disk_fault::no_inodes, disk_fault::quota, disk_fault::missing_files,
+                          disk_fault::no_descriptors, disk_fault::file_too_large})
     all.values.emplace_back(std::string{name_of(each)}, s.peer.full_disk_cause == each);
   return all;
 }

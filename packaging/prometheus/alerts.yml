@@ -70,12 +70,21 @@ groups:
           summary: The log of {{ $labels.instance }} was damaged, and no leader has repaired it.
           description: Check its disk. Keep the other nodes running until the repair is done.
       - alert: TroupeDiskIsFull
-        expr: troupe_disk_full == 1 unless ignoring (cause) troupe_disk_full_cause{cause="missing_files"} == 1
+        expr: >-
+          troupe_disk_full == 1 unless ignoring (cause)
+          troupe_disk_full_cause{cause=~"missing_files|no_descriptors|file_too_large"} == 1
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: The disk of {{ $labels.instance }} is full.
           description: Free space, inodes or quota, as troupe status says. Delete nothing in the data directory.
+      - alert: TroupeAtResourceLimit
+        expr: troupe_disk_full_cause{cause=~"no_descriptors|file_too_large"} == 1
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: A resource limit keeps {{ $labels.instance }} from writing to its disk.
+          description: Raise ulimit -n or ulimit -f of its process, as troupe status says.
       - alert: TroupeFilesAreMissing
         expr: troupe_disk_full_cause{cause="missing_files"} == 1
         labels: {severity: critical}

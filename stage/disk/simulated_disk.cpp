@@ -350,6 +350,11 @@ bool simulated_disk::exists(const std::string& path) {
   return live_.contains(path) || directories_.contains(path);
 }
 
+std::uint64_t simulated_disk::size_of(const std::string& path) {
+  const auto found = live_.find(path);
+  return found != live_.end() ? found->second->size : 0;
+}
+
 void simulated_disk::make_directories(const std::string& path) {
   about_to(operation::make_directories, path);
   for (auto at = path; !directories_.contains(at); at = directory_of(at))

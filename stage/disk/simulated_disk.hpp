@@ -70,6 +70,7 @@ public:
   void remove(const std::string& path) override;
   [[nodiscard]] std::vector<std::string> list(const std::string& directory) override;
   [[nodiscard]] bool exists(const std::string& path) override;
+  [[nodiscard]] std::uint64_t size_of(const std::string& path) override;
   [[nodiscard]] std::uint64_t free_bytes(const std::string&) override {
     return capacity_bytes_ - std::min(capacity_bytes_, used_bytes());
   }

@@ -1,6 +1,7 @@
 """Deleted files, and the causes for which a disk counts as full."""
 import concurrent.futures
 import os
+import resource
 import shutil
 import subprocess
 import unittest
@@ -75,6 +76,19 @@ class DeletedFiles(Case):
                 backup = self.folder / f"backup-{node.port}"
                 self.troupe("backup", "--at", node.address, backup).require_end(0)
                 self.assertIn(b"kept", backup.read_bytes())
+                node.kill()
+
+    def test_emptied_and_replaced_files_count_as_deleted(self):
+        for is_replaced in False, True:
+            with self.subTest(is_replaced=is_replaced):
+                node, = self.cluster(1, level=NEWEST_LEVEL)
+                await_writes(node)
+                for each in directory(node).glob("log/*.log"):
+                    if is_replaced:
+                        each.rename(each.with_suffix(".1"))
+                    each.write_bytes(b"")
+                self.assertEqual(first_refusal(node), busy(ONE_HAS_LOST_FILES))
+                self.assertEqual(node("GET", 29), b"v")
                 node.kill()
 
     def test_a_directory_that_goes_under_load_ends_no_node(self):
@@ -199,6 +213,23 @@ class Causes(Case):
         await_writes(node)
         self.assertEqual(first_refusal(node, "large", LARGE * 3), busy("the disk of node 1 has no free inodes"))
         node.wait_for_line("cause=no_inodes")
+
+    def test_resource_limits_are_named_and_pass(self):
+        rows = [(resource.RLIMIT_NOFILE, 3, "no_descriptors", "is out of reach for lack of file descriptors"),
+                (resource.RLIMIT_FSIZE, 100_000, "file_too_large", "refuses a file above the size limit")]
+        for shape in (), ("--sharded",):
+            node, = self.cluster(1, "--client-deadline", "3s", *MANY_SNAPSHOTS, *shape, level=NEWEST_LEVEL)
+            await_writes(node)
+            for which, most, cause, words in rows:
+                with self.subTest(cause, shape=shape):
+                    before = resource.prlimit(node.child.pid, which)
+                    resource.prlimit(node.child.pid, which, (most, before[1]))
+                    wait_for(lambda: refusal(node, "large", LARGE) == busy("the disk of node 1 " + words), "the cause")
+                    node.wait_for_line("event=resource_limit commands=refused cause=" + cause)
+                    resource.prlimit(node.child.pid, which, before)
+                    await_writes(node)
+            self.assertNotIn("event=disk_full", node.output())
+            node.kill()
 
     def test_shards_name_the_disk_with_or_without_a_leader(self):
         nodes = self.cluster_with_shim(3, "--sharded")

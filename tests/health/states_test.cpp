@@ -93,6 +93,8 @@ std::vector<state_row> all_states() {
     {"certificate_expires", "has expired", [](auto& c) { c.nodes[1].service.certificate_ends_at = 1; }},
     {"no_room", "nodes 2 and 3 are full; free some space", full_disks(no_space, {2, 3})},
     {"no_room", "have no free inodes; follow the remedy", full_disks(no_inodes, {2, 3})},
+    {"resource_limit", "lack of file descriptors; close files", full_disks(no_descriptors, {2})},
+    {"resource_limit", "above the size limit; raise ulimit -f", full_disks(file_too_large, {2})},
     {"disk_full", "node 2 has no free inodes; delete many files", full_disks(no_inodes, {2})},
     {"disk_full", "node 2 has reached its quota; raise the quota", full_disks(quota, {2})},
     {"files_missing", "do not restart that node; then run troupe member replace 2", full_disks(missing_files, {2})},

@@ -36,6 +36,7 @@ FIRING = {
     "TroupeGroupLags": {'troupe_group_follower_lag_entries{group="2"}': "200000x200"},
     "TroupeNodeCannotVote": {"troupe_raft_can_vote": "0x200"},
     "TroupeDiskIsFull": {"troupe_disk_full": "1x200"},
+    "TroupeAtResourceLimit": {"troupe_disk_full": "1x200", 'troupe_disk_full_cause{cause="no_descriptors"}': "1x200"},
     "TroupeFilesAreMissing": {"troupe_disk_full": "1x200", 'troupe_disk_full_cause{cause="missing_files"}': "1x200"},
     "TroupeLinkKeepsBreaking": {"troupe_link_breaks_total": "0+9x200"},
     "TroupeDiskFillsUp": {"troupe_disk_free_bytes": "2500-10x200"},

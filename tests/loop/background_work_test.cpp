@@ -227,13 +227,18 @@ TEST_CASE("A snapshot pauses only while the log is in use, and is whole either w
   }
 }
 
-TEST_CASE("The disk worker opens a file again after a pause, while it is deleted or that needs space") {
+namespace {
+
+/// ENOMEM stands for `std::bad_alloc`.
+void check_reads_after(int error) {
   slow_disk disk;
   int tries = 0;
-  int error = ENOSPC;
   const auto open = [&] {
-    if (++tries < 3)
-      throw io_error{"open", "a file", error};
+    if (++tries >= 3)
+      return;
+    if (error == ENOMEM)
+      throw std::bad_alloc{};
+    throw io_error{"open", "a file", error};
   };
   const snapshot_read_plan open_snapshot = [&]() -> std::unique_ptr<snapshot_reader> {
     open();
@@ -253,10 +258,6 @@ TEST_CASE("The disk worker opens a file again after a pause, while it is deleted
     caf::anon_send(disk.persister, build_job{caf::actor_cast<state_listener>(reader), {}});
   }
   SUBCASE("entries") {
-    SUBCASE("without space") {}
-    SUBCASE("of a deleted segment") {
-      error = ENOENT;
-    }
     caf::anon_send(disk.worker, carry_out_read{caf::actor_cast<log_reader_actor>(reader), {}, 1, [&] {
                                                  open();
                                                  return std::vector<entry_batch>{};
@@ -282,6 +283,56 @@ TEST_CASE("The disk worker opens a file again after a pause, while it is deleted
   CHECK(tries == 3);
   CHECK(replies == 1);
   caf::anon_send_exit(reader, caf::exit_reason::user_shutdown);
+}
+
+/// Runs out of memory once, at its `failing` read.
+struct starved_reader final : snapshot_reader {
+  starved_reader(const std::string& whole, int& failing) : content{whole}, reads_left{failing} {
+    at.size_bytes = whole.size();
+  }
+  [[nodiscard]] const snapshot_mark& mark() const override { return at; }
+  std::string read(std::uint64_t offset, std::size_t max_bytes) override {
+    if (--reads_left == 0)
+      throw std::bad_alloc{};
+    return content.substr(offset, max_bytes);
+  }
+  const std::string& content;
+  int& reads_left;
+  snapshot_mark at;
+};
+
+} // namespace
+
+TEST_CASE("The disk worker opens a file again after a pause, while it is deleted or something is short") {
+  SUBCASE("space") {
+    check_reads_after(ENOSPC);
+  }
+  SUBCASE("the file") {
+    check_reads_after(ENOENT);
+  }
+  SUBCASE("descriptors") {
+    check_reads_after(EMFILE);
+  }
+  SUBCASE("memory") {
+    check_reads_after(ENOMEM);
+  }
+}
+
+TEST_CASE("A snapshot is checked again, and is not damaged, whichever read runs out of memory") {
+  snapshot_content content{encode(snapshot_head{configuration::of({peer_id{1}}), {}}), view_of("state")};
+  const auto whole = read_all(content);
+  for (int failing = 1, left = 0; left <= 0; ++failing) {
+    left = failing;
+    slow_disk disk;
+    std::vector<std::string> troubles;
+    const auto peer = disk.system.spawn(
+        [&]() -> caf::behavior { return {[&](const snapshot_checked& m) { troubles.push_back(m.trouble); }}; });
+    disk.store->open_snapshot = [&] { return std::make_unique<starved_reader>(whole, left); };
+    caf::anon_send(disk.persister, snapshot_job{caf::actor_cast<snapshot_listener>(peer), {}, check_snapshot{}});
+    disk.let_pass(600ms, false);
+    CHECK(troubles == std::vector<std::string>{""});
+    caf::anon_send_exit(peer, caf::exit_reason::user_shutdown);
+  }
 }
 
 } // namespace troupe::background_work_test

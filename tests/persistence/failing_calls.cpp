@@ -51,6 +51,7 @@ int number_of(fault what) {
   case fault::no_space: return ENOSPC;
   case fault::interrupted: return EINTR;
   case fault::refused: return EINVAL;
+  case fault::no_descriptors: return EMFILE;
   default: return EIO;
   }
 }
@@ -136,6 +137,7 @@ const char* name_of(fault what) {
   case fault::no_space: return "ENOSPC";
   case fault::interrupted: return "EINTR";
   case fault::refused: return "EINVAL";
+  case fault::no_descriptors: return "EMFILE";
   case fault::cut_short: return "cut short";
   case fault::torn: return "half done, then EIO";
   }
@@ -144,10 +146,10 @@ const char* name_of(fault what) {
 
 std::vector<fault> faults_of(system_call which) {
   switch (which) {
-  case system_call::open: return {fault::io_error, fault::interrupted};
+  case system_call::open: return {fault::io_error, fault::interrupted, fault::no_descriptors};
   case system_call::read: return {fault::io_error, fault::interrupted, fault::cut_short};
   case system_call::write: return {fault::io_error, fault::no_space, fault::interrupted, fault::cut_short, fault::torn};
-  case system_call::create:
+  case system_call::create: return {fault::io_error, fault::no_space, fault::interrupted, fault::no_descriptors};
   case system_call::allocate:
   case system_call::sync_data: return {fault::io_error, fault::no_space, fault::interrupted};
   case system_call::sync_directory:

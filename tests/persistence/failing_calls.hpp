@@ -32,6 +32,7 @@ enum class fault {
   cut_short,   ///< About half of it is done, which is no error.
   torn,        ///< About half of it is done, and the next call of its kind fails with EIO.
   refused,     ///< EINVAL, as for a direct write that the file system does not take.
+  no_descriptors, ///< EMFILE, and nothing is done.
 };
 
 [[nodiscard]] const char* name_of(system_call which);

@@ -13,7 +13,7 @@ std::string trouble_and_remedy(replica_health health) {
   switch (health) {
   case replica_health::not_connected: return "is not connected; start it, or see troupe shard repair --help";
   case replica_health::damaged: return "has a damaged log; start the group's nodes, or see troupe recover --help";
-  case replica_health::disk_full: return "has a full disk; free some space there";
+  case replica_health::disk_full: return "cannot write to its disk; troupe status names the cause";
   default: return std::string{"has not caught up"} + phrases::try_again + " in a few seconds, and see troupe status";
   }
 }
