@@ -21,4 +21,5 @@ VOLUME /var/lib/troupe
 EXPOSE 6379 7100 8080
 ENTRYPOINT ["troupe"]
 # A single node. It starts only with a password (TROUPE_REQUIREPASS), or with TROUPE_INSECURE=true.
-CMD ["node", "--id=1", "--peers=1=127.0.0.1:7100", "--client=0.0.0.0:6379", "--data=/var/lib/troupe"]
+# Variables and a config file override these flags.
+CMD ["node", "--as-defaults", "--id=1", "--peers=1=127.0.0.1:7100", "--client=0.0.0.0:6379", "--data=/var/lib/troupe"]

@@ -48,6 +48,7 @@ std::string what_should_count(const setting& of, source from) {
   case source::environment: return values[1] + " from environment variable " + of.variable();
   case source::file: return values[2] + " from file the.toml";
   case source::fallback: return of.fallback + " from default";
+  case source::default_flag: return values[0] + " from default flag " + of.flag();
   case source::none: return " from not set";
   }
   return "";

@@ -43,7 +43,8 @@ struct made_up_world {
               return found == homes.end() ? std::nullopt : std::optional{found->second};
             },
             [](const std::string&) { return std::optional<std::string>{}; },
-            "troupe-1"};
+            "troupe-1",
+            [](const std::string& first, const std::string& second) { return first == second; }};
   }
 
   [[nodiscard]] std::variant<program_options, early_end> run(const std::vector<std::string>& arguments) const {

@@ -158,7 +158,7 @@ problem complete_by_host_name(node_settings& node, std::vector<resolved_value>& 
   const auto place = "stateful-set: the host name " + shown(host_name);
   if (!ordinal)
     return place + " does not end in an ordinal, as troupe-0 does; outside a StatefulSet, give --id instead";
-  if (is_given(values, "id") && node.id.value() != *ordinal + 1)
+  if (find_value(values, "id")->from < source::fallback && node.id.value() != *ordinal + 1)
     return place + " does not fit " + said(values, "id") + "; leave the id out";
   node.id = peer_id{*ordinal + 1};
   const auto id = find_value(values, "id");

@@ -76,6 +76,8 @@ public:
       config_ = add("--config", 1);
       flags_beside_.insert(flags_beside_.begin(), {"--config", "--print-config"});
     }
+    if (which == verb::node)
+      as_defaults_ = add(flags_beside_.emplace_back("--as-defaults"), 0);
     for (const auto& each : accepted_settings(which))
       settings_.emplace_back(&each, add(each.flag(), each.form == setting::shape::toggle ? 0 : 1));
   }
@@ -95,6 +97,7 @@ public:
       result_.print_config = is_on("--print-config", *print_config_);
       take_config();
     }
+    result_.are_defaults = as_defaults_ != nullptr && is_on("--as-defaults", *as_defaults_);
     for (const auto& [of, option] : settings_)
       take_setting(*of, *option);
     return std::move(result_);
@@ -193,6 +196,7 @@ private:
   CLI::Option* help_all_ = nullptr;
   CLI::Option* print_config_ = nullptr;
   CLI::Option* config_ = nullptr;
+  CLI::Option* as_defaults_ = nullptr;
   std::vector<std::pair<const setting*, CLI::Option*>> settings_;
   collected_flags result_;
 };

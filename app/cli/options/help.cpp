@@ -543,6 +543,8 @@ std::string verb_help(verb which, bool shows_all) {
   if (!takes_only_flags(which))
     out << "  --config FILE\n      A TOML file with settings.\n"
            "  --print-config\n      Show every value with where it came from, and end.\n";
+  if (which == verb::node)
+    out << "  --as-defaults\n      Let variables and the file override the settings' flags. The image's default command has it.\n";
   out << "  --help, -h\n      Show the help.\n";
   if (std::ranges::any_of(table, &setting::is_advanced))
     out << "  --help-all\n      Show the help with all " << table.size() << " settings.\n";

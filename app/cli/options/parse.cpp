@@ -5,12 +5,14 @@
 #include "app/cli/options/checks.hpp"
 #include "app/cli/options/help.hpp"
 #include "app/cli/options/nearest.hpp"
+#include "app/cli/options/overrides.hpp"
 #include "app/cli/options/security_tables.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/options/status_file.hpp"
 #include "app/health/version.hpp"
 
 #include <optional>
+#include <utility>
 
 namespace troupe {
 
@@ -46,7 +48,8 @@ std::vector<std::string> take_all(program_options& options, std::vector<resolved
   for (auto& each : values) {
     if (each.from == source::none)
       continue;
-    if (each.of->is_secret && each.from == source::flag && !each.written.empty()) {
+    if (each.of->is_secret && (each.from == source::flag || each.from == source::default_flag)
+        && !each.written.empty()) {
       wrong.push_back(each.of->flag()
                       + ": all users of this machine can see flags; give the password with "
                         "--password-file FILE, as "
@@ -157,7 +160,8 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   if (!unread.empty())
     return usage_error(program, unread, !only_flags);
 
-  auto values = resolve(which, flags.values, variables.values, file.values, path);
+  const auto default_flags = flags.are_defaults ? std::exchange(flags.values, {}) : written_values{};
+  auto values = resolve(which, flags.values, variables.values, file.values, path, default_flags);
   for (const auto& [of, text] : flags.repeats)
     values.push_back({of, source::flag, text, "", text, of});
   if (flags.print_config && !flags.repeats.empty())
@@ -175,6 +179,12 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
     for (const auto& each :
          complete_security(options, values, world)) // Who only looks need not be able to read secrets.
       flags.print_config ? world.warn(program + ": " + each) : wrong.push_back(each);
+  if (const auto* node = std::get_if<node_settings>(&options); node != nullptr && wrong.empty()) {
+    for (const auto& each : overridden_variables(*node, values, flags.config, world))
+      world.warn(program + ": warning: " + each);
+    if (const auto fault = abandoned_data(default_flags, values, world))
+      flags.print_config ? world.warn(program + ": " + *fault) : wrong.push_back(*fault);
+  }
   if (auto* node = std::get_if<node_settings>(&options); node != nullptr && wrong.empty())
     if (const auto fault = complete_by_host_name(*node, values, world.host_name))
       flags.print_config ? world.warn(program + ": " + *fault) : wrong.push_back(*fault);

@@ -46,6 +46,15 @@ path_state look_at_real(const std::string& path) {
   return path_state::empty;
 }
 
+bool is_same_real_file(const std::string& first, const std::string& second) {
+  std::error_code fault;
+  const auto whole = [&](const std::string& path) {
+    return (std::filesystem::absolute(path, fault) / "").lexically_normal();
+  };
+  return std::filesystem::exists(first, fault) ? std::filesystem::equivalent(first, second, fault)
+                                               : whole(first) == whole(second);
+}
+
 std::optional<std::string> real_home_of(const std::string& user) {
   if (const auto* own = std::getenv("HOME"); user.empty() && own != nullptr && *own != '\0')
     return own;
@@ -118,7 +127,8 @@ surroundings real_surroundings() {
           look_at_real,
           real_home_of,
           real_remedy_if_exposed,
-          real_host_name()};
+          real_host_name(),
+          is_same_real_file};
 }
 
 collected_variables collect_variables(verb which, const surroundings& world) {
@@ -147,6 +157,7 @@ std::string resolved_value::source_words() const {
   case source::environment: return "environment variable " + given->variable();
   case source::file: return "file " + file;
   case source::fallback: return "default";
+  case source::default_flag: return "default flag " + given->flag();
   case source::none: break;
   }
   return "not set";
@@ -172,7 +183,8 @@ std::vector<std::string> given_by_both_names(verb which, const written_values& f
 }
 
 std::vector<resolved_value> resolve(verb which, const written_values& flags, const written_values& variables,
-                                    const written_values& file, const std::string& file_path) {
+                                    const written_values& file, const std::string& file_path,
+                                    const written_values& default_flags) {
   std::vector<resolved_value> result;
   for (const auto& known : settings_of(which)) {
     resolved_value value{&known, source::none, "", "", ""};
@@ -190,7 +202,7 @@ std::vector<resolved_value> resolve(verb which, const written_values& flags, con
       // Said where the user is closest.
     } else if (take(file, source::file)) {
       value.file = file_path;
-    } else if (!known.fallback.empty()) {
+    } else if (!take(default_flags, source::default_flag) && !known.fallback.empty()) {
       value.from = source::fallback;
       value.text = known.fallback;
     }

@@ -1,5 +1,6 @@
 /// \file
 /// Where values come from, and which one counts: flag > environment > file > default.
+/// With `--as-defaults`, a node's flags rank below the file.
 ///
 /// Each source is only collected; `resolve` alone decides.
 #pragma once
@@ -38,6 +39,8 @@ struct surroundings {
   /// If a file's mode lets other users read it, the shell command that stops this. Otherwise nothing.
   std::function<std::optional<std::string>(const std::string&)> remedy_if_exposed;
   std::string host_name = {};
+  /// Whether two paths lead to the same file or directory, also through links and mounts.
+  std::function<bool(const std::string&, const std::string&)> is_same_file = {};
 };
 
 /// The process's own environment and file system.
@@ -49,6 +52,7 @@ struct collected_flags {
   std::vector<std::pair<const setting*, std::string>> repeats; ///< The further values of repeatable settings.
   std::string config; ///< Path given with --config; empty if none.
   bool print_config = false;
+  bool are_defaults = false; ///< `--as-defaults`.
   bool help = false;
   bool help_all = false;
   std::vector<std::string> wrong;
@@ -81,7 +85,9 @@ struct collected_file {
 /// may have meant.
 [[nodiscard]] collected_file collect_file(verb which, const std::string& path, const surroundings& world);
 
-enum class source { flag, environment, file, fallback, none };
+/// A `default_flag` replaces a setting's own default. It yields to a `fallback` that follows from another setting, such
+/// as a ticket's id.
+enum class source { flag, environment, file, fallback, default_flag, none };
 
 /// The value that counts for one setting.
 struct resolved_value {
@@ -92,7 +98,7 @@ struct resolved_value {
   std::string written; ///< As it was found there.
   const setting* given_as = nullptr; ///< The setting under the name that the user wrote, which may be its former one.
 
-  /// "flag --id", "environment variable TROUPE_ID", "file node.toml", "default", "not set".
+  /// "flag --id", "environment variable TROUPE_ID", "file node.toml", "default", "default flag --id", "not set".
   [[nodiscard]] std::string source_words() const;
 };
 
@@ -104,6 +110,7 @@ struct resolved_value {
 /// Decides for every setting of the verb which source counts. Pure.
 [[nodiscard]] std::vector<resolved_value> resolve(verb which, const written_values& flags,
                                                   const written_values& variables, const written_values& file,
-                                                  const std::string& file_path);
+                                                  const std::string& file_path,
+                                                  const written_values& default_flags = {});
 
 } // namespace troupe
