@@ -99,11 +99,11 @@ TEST_CASE("After a wrong clock, the log asks for a higher feature level only bel
   struct job_factory final : shard_factory {
     std::shared_ptr<state_machine> make(shard_id) override { return std::make_shared<replicated_machine<jobs_1>>(); }
   };
+  nodes_of<> one{1};
   const auto log = std::make_shared<spdlog::sinks::ringbuffer_sink_mt>(1000);
   const std::shared_ptr<void> restores_logs{
       nullptr, [before = exchange_logs(std::make_shared<spdlog::logger>("", log))](void*) { exchange_logs(before); }};
   std::atomic<int> hours_ahead = 24;
-  nodes_of<> one{1};
   auto config = one.config(0);
   config.max_feature_level = highest_feature_level;
   config.options.wall_clock = [&] {
