@@ -11,6 +11,7 @@ namespace troupe::resp {
 [[nodiscard]] inline service_state take_service_state(node_state& node, instant now) {
   service_state service{.refusals = node.statistics.take_refusals(),
                         .is_memory_full = node.is_memory_full(),
+                        .skipped_scripts = node.skipped_scripts,
                         .client_deadline = node.client_deadline,
                         .shards = node.shards ? node.shards->view : nullptr};
   const auto& paused = node.paused;

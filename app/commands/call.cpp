@@ -127,6 +127,24 @@ void call::require_budget_for_deadline(std::string_view key) const {
     require_growth(kv::record::bytes_of_deadline + key.size());
 }
 
+void call::check_scratch() const {
+  if (scratch_gauge_) {
+    const auto* gauge = *scratch_gauge_;
+    if (gauge != nullptr && *gauge && (*gauge)(shortage::critical) < scratch_bytes_)
+      throw reply_lacks_memory{};
+    checked_scratch_bytes_ = scratch_bytes_ + scratch_bytes_ / 2;
+    return;
+  }
+  auto& context = all.context();
+  checked_scratch_bytes_ = context.most_scratch_bytes;
+  if (scratch_bytes_ <= context.most_scratch_bytes)
+    return;
+  context.lacks_room = context.is_refused = true;
+  refuse("OOM this command needs more than the " + std::to_string(context.most_scratch_bytes)
+         + " bytes of scratch memory that are left; nothing was done; work on fewer elements at a time, or free some "
+           "memory");
+}
+
 void call::spend_on(const kv::record& whole) const {
   spend(1); // A refusal must come before the walk.
   spend(work_of(whole));
@@ -167,6 +185,7 @@ std::uint64_t call::draw(std::uint64_t below) {
 }
 
 std::vector<std::uint64_t> call::draw_different(std::uint64_t count, std::uint64_t below) {
+  require_scratch(count * sizeof count);
   std::vector<std::uint64_t> drawn;
   drawn.reserve(count);
   if (count > below / 2) {

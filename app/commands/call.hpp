@@ -100,6 +100,21 @@ public:
   /// Does that for a deadline of `key`, which must be there.
   void require_budget_for_deadline(std::string_view key) const;
 
+  /// Counts scratch memory: what the handler holds beside the store and the reply, such as the items that SORT sorts.
+  /// A handler calls this for all that grows with stored values, before it allocates that or changes anything.
+  /// Throws `refused` beyond `apply_context::most_scratch_bytes`. `surely_within_limits` must foresee that.
+  void require_scratch(std::uint64_t bytes) const {
+    if ((scratch_bytes_ += bytes) > checked_scratch_bytes_)
+      check_scratch();
+  }
+  /// Does that for an element of a sorted set, or any other collection, that the handler builds.
+  void require_scratch_for(std::string_view element, bool is_sorted = false) const {
+    require_scratch((is_sorted ? 2 : 1) * (element.size() + 24));
+  }
+  /// Bounds scratch memory by this node's own instead. Only for a read on whose reply no state depends.
+  /// `require_scratch` then throws `reply_lacks_memory`. `gauge` may be null, and must outlive the call.
+  void guard_scratch_by(const memory_gauge* gauge) { scratch_gauge_ = gauge; }
+
   /// A string's bytes; nothing if there is no such key. Throws `refused` if it is of another type. Valid until the next
   /// change.
   [[nodiscard]] std::optional<std::string_view> string(std::string_view key) const;
@@ -187,12 +202,16 @@ private:
   static constexpr std::uint64_t work_factor = 32;
 
   void check_work() const;
+  void check_scratch() const;
 
   const command* limited_spec_ = nullptr;
   bool is_work_forbidden_ = false;
   mutable std::uint64_t spent_ = 0;
   mutable std::uint64_t allowed_ = free_work;
   mutable bool has_measured_ = false; ///< `allowed_` includes the arguments and the values of the keys.
+  mutable std::uint64_t scratch_bytes_ = 0;
+  mutable std::uint64_t checked_scratch_bytes_ = std::uint64_t{1} << 20;
+  std::optional<const memory_gauge*> scratch_gauge_;
   std::optional<std::int64_t> blocks_for_;
   std::uint64_t seed_;
   bool may_wait_;

@@ -41,6 +41,15 @@ constexpr std::pair<cost_class, std::string_view> commands_by_cost[] = {
     {cost_class::repeats, " hgetdel hgetex hmget xclaim "},
     {cost_class::publishes, " publish spublish "}};
 
+/// Those of the commands above that call `call::require_scratch`, for at most twice the weight of their keys.
+constexpr std::string_view commands_with_scratch =
+    " sdiff sdiffstore sinter sinterstore sunion sunionstore spop srandmember zdiff zdiffstore zinter zintercard"
+    " zinterstore zunion zunionstore zrangestore zrandmember geosearch hrandfield lpos lrem xautoclaim xreadgroup ";
+
+bool is_listed(const command& row, std::string_view names) {
+  return names.find(std::string{" "}.append(row.name).append(" ")) != std::string_view::npos;
+}
+
 /// No element takes more of a reply or of work beside its bytes. A place with its distance and position takes most.
 constexpr std::uint64_t weight_of_element = 160;
 constexpr std::uint64_t weight_of_decimal = std::uint64_t{6} << 10;
@@ -130,6 +139,8 @@ public:
     return !is_in_doubt_ && reply_bytes_ <= kv::max_answer_bytes && work_ <= call::most_transaction_work;
   }
 
+  [[nodiscard]] std::uint64_t reply_bytes() const { return reply_bytes_; }
+
 private:
   /// Keys may share a place, which only raises the estimate. A name has the same place in all databases.
   std::uint64_t& gain_of(std::uint64_t hash) { return gains_[hash % gains_.size()]; }
@@ -199,6 +210,8 @@ private:
       reply_bytes_ += given + weight * (cost == cost_class::repeats ? one.arguments.size() : 1);
     if (one.row->group != "string") // SINTER looks each member up in each key.
       add_work(one, 2 * keys * weight, keys <= few_keys);
+    if (2 * weight > all_.shared().context.most_scratch_bytes && is_listed(*one.row, commands_with_scratch))
+      is_in_doubt_ = true;
     const bool moves_values = one.row->key_specs().size() > 1 || one.row->name == "move";
     add_to_keys(one, given + (moves_values ? weight : 0));
   }
@@ -215,22 +228,23 @@ private:
 } // namespace
 
 cost_class cost_class_of(const command& row) {
-  const auto word = std::string{" "}.append(row.name).append(" ");
   for (const auto& [cost, names] : commands_by_cost)
-    if (names.find(word) != std::string_view::npos)
+    if (is_listed(row, names))
       return cost;
   return cost_class::unknown;
 }
 
-bool surely_within_limits(const kv::databases& all, std::span<const planned_command> commands) {
+std::optional<std::uint64_t> bound_of_replies(const kv::databases& all, std::span<const planned_command> commands) {
   std::uint64_t reply_bytes = 0;
   if (std::ranges::all_of(commands, [&](const planned_command& each) {
         reply_bytes += own_reply_bytes(each);
         return cost_of(each) == cost_class::flat;
       }))
-    return reply_bytes <= kv::max_answer_bytes;
+    return reply_bytes <= kv::max_answer_bytes ? std::optional{reply_bytes} : std::nullopt;
   cost_estimate estimate{all, commands.size()};
-  return std::ranges::all_of(commands, [&](const planned_command& each) { return estimate.add(each); });
+  if (!std::ranges::all_of(commands, [&](const planned_command& each) { return estimate.add(each); }))
+    return std::nullopt;
+  return estimate.reply_bytes();
 }
 
 } // namespace troupe::commands

@@ -2,7 +2,6 @@
 
 #include "app/commands/call.hpp"
 #include "app/kv/command.hpp"
-#include "app/kv/fork_budget.hpp"
 #include "app/kv/hash.hpp"
 #include "app/protocol/integer.hpp"
 #include "messages/features.hpp"
@@ -179,26 +178,6 @@ std::uint64_t budget_left_in(kv::databases& all) {
   return most - std::min(most, all.live_bytes());
 }
 
-/// Calls `run` with a fork of `all`. Returns whether the fork has kept within both bounds.
-bool passes_trial(kv::databases& all, const std::function<void(kv::databases&)>& run, std::uint64_t most_live_bytes,
-                  std::uint64_t most_copied_bytes) {
-  auto awaited = std::exchange(all.shared().awaited_keys, {}); // A trial serves no blocked client, so it copies none.
-  auto trial = all.fork(kv::fork_kind::trial);
-  all.shared().awaited_keys = std::move(awaited);
-  trial.context().level = all.context().level;
-  trial.context().is_awaited = false;
-  trial.context().is_shard = all.context().is_shard;
-  trial.context().account = all.context().account;
-  trial.context().most_live_bytes = most_live_bytes;
-  kv::fork_budget copies{most_copied_bytes};
-  try {
-    run(trial);
-  } catch (const fork_abandoned&) {
-    return false;
-  }
-  return !trial.is_over_budget() && !copies.is_spent();
-}
-
 } // namespace
 
 bool has_room_for(kv::databases& all, std::uint64_t bytes) {
@@ -240,27 +219,24 @@ std::uint64_t budget_to_begin(const command& row, command_words arguments, featu
   return adds_deliveries(row.name) ? bytes : 0;
 }
 
-bool fit_together(kv::databases& all, std::span<const planned_command> writes,
-                  const std::function<void(kv::databases&)>& run, bool needs_trial) {
-  constexpr auto no_bound = kv::apply_context::no_bound;
+growth_estimate estimate_growth(kv::databases& all, std::span<const planned_command> writes) {
   const auto& context = all.context();
-  if (context.most_live_bytes != no_bound) {
-    // Any replica may hold a view now. One value's copy is allowed, as for a single command.
-    const auto budget = budget_left_in(all);
-    const auto changed = measure_changed_strings(all, writes);
-    const auto spare = spare_copied_bytes + changed.largest_bytes;
-    if (changed.bytes > budget + spare)
-      return false;
-    // Deletions run whatever the budget.
-    const auto may_grow = [&](const planned_command& each) {
-      return each.row->takes_memory() || adds_field_deadlines(each.row->name)
-          || budget_to_begin(*each.row, each.arguments, context.level) != 0
-          || (has_feature(context.level, feature::strict_memory_budget) && may_grow_a_key(each.row->name));
-    };
-    if (!surely_fit(all, writes, budget) && std::ranges::any_of(writes, may_grow))
-      return passes_trial(all, run, context.most_live_bytes, budget + spare);
-  }
-  return !needs_trial || passes_trial(all, run, no_bound, no_bound);
+  if (context.most_live_bytes == kv::apply_context::no_bound)
+    return {};
+  // Any replica may hold a view now. One value's copy is allowed, as for a single command.
+  const auto budget = budget_left_in(all);
+  const auto changed = measure_changed_strings(all, writes);
+  const auto most_copied = budget + spare_copied_bytes + changed.largest_bytes;
+  if (changed.bytes > most_copied)
+    return {growth_estimate::too_large, most_copied};
+  // Deletions run whatever the budget.
+  const auto may_grow = [&](const planned_command& each) {
+    return each.row->takes_memory() || adds_field_deadlines(each.row->name)
+        || budget_to_begin(*each.row, each.arguments, context.level) != 0
+        || (has_feature(context.level, feature::strict_memory_budget) && may_grow_a_key(each.row->name));
+  };
+  const bool is_in_doubt = !surely_fit(all, writes, budget) && std::ranges::any_of(writes, may_grow);
+  return {is_in_doubt ? growth_estimate::in_doubt : growth_estimate::fits, most_copied};
 }
 
 } // namespace troupe::commands

@@ -6,7 +6,6 @@
 #include "app/kv/databases.hpp"
 
 #include <cstdint>
-#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -18,6 +17,11 @@ inline constexpr std::uint64_t most_bytes_of_new_key = 256;
 
 /// A transaction's or script's copies may pass its budget by so much.
 inline constexpr std::uint64_t spare_copied_bytes = std::uint64_t{4} << 20;
+
+/// Returns the scratch memory for a command whose entry may add `room` live bytes. See `call::require_scratch`.
+[[nodiscard]] constexpr std::uint64_t most_scratch_bytes(std::uint64_t room) {
+  return 2 * (room + spare_copied_bytes);
+}
 
 /// Returns whether the present entry may add `bytes` to the live bytes. If not, it sets `apply_context::lacks_room`
 /// and `is_refused`.
@@ -42,11 +46,16 @@ struct planned_command {
 /// Returns whether a write could add more than `bytes`, judged by its arguments alone.
 [[nodiscard]] bool may_add_more(const planned_command& write, std::uint64_t bytes);
 
-/// Returns whether all `writes` fit together, and so would the copies that a view or a fork needs of their strings.
-/// If an estimate leaves doubt, `run` executes them on a fork of `all`, whose copies must fit, too.
-/// It must not touch `all` itself. If the caller `needs_trial` for other limits, `run` is called without doubt, too.
-/// Memory then refuses nothing, so deletions still run in a full store.
-[[nodiscard]] bool fit_together(kv::databases& all, std::span<const planned_command> writes,
-                                const std::function<void(kv::databases&)>& run, bool needs_trial = false);
+/// What the arguments of writes and the sizes of their keys tell of their memory. All replicas agree on it.
+struct growth_estimate {
+  enum verdict_kind : std::uint8_t {
+    fits,     ///< Deletions always do.
+    in_doubt, ///< Only a trial tells.
+    too_large ///< A view or a fork would need too large copies of their strings.
+  } verdict = fits;
+  std::uint64_t most_copied_bytes = kv::apply_context::no_bound; ///< What a trial of them may copy.
+};
+
+[[nodiscard]] growth_estimate estimate_growth(kv::databases& all, std::span<const planned_command> writes);
 
 } // namespace troupe::commands

@@ -249,8 +249,6 @@ void connection::use_outcome(const operation_outcome& ended) {
     if (const auto denied = commands::take_denial(answer))
       log_denial(state_.node, state_.client, {denied->reason, std::string{denied->object}, {}}, state_.client.as.user,
                  "lua");
-  if (answer.starts_with('-') && commands::is_failed_precondition(answer)) [[unlikely]]
-    state_.actions.emplace_back(client_action::log_failed_guard{});
   if (const auto query = commands::query_for_log(answer); query && sequence != pipeline::preparation_sequence
       && state_.requests.replies().at(sequence).what == reply_queue::awaits::query)
     state_.requests.resubmit(sequence, *query);

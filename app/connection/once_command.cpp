@@ -8,6 +8,7 @@
 #include "app/store/sessions.hpp"
 #include "messages/features.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <optional>
 #include <string>
@@ -18,6 +19,9 @@ namespace {
 
 constexpr std::string_view bad_number =
     "ERR a command's number in its session is an integer from 0 up, and follows the end; nothing was done";
+constexpr std::string_view scan_may_differ =
+    "ERR TROUPE.ONCE cannot wrap ZSCAN below feature level 6, because its reply may differ from node to node; this try "
+    "did not run, but an earlier one may have; send ZSCAN unwrapped, or run troupe upgrade finish";
 
 /// Returns the bytes of an id, which a client sends as they are or as hexadecimal digits.
 std::optional<std::string> session_id(std::string_view word) {
@@ -66,6 +70,14 @@ dispatch_result dispatch_wrapped(const connection_call& c) {
   return dispatch(wrapped);
 }
 
+/// Returns whether the wrapped command is ZSCAN, or the EXEC of a transaction that has one.
+bool scans_sorted_set(const connection_call& c) {
+  if (c.row.name != "exec")
+    return c.row.name == "zscan";
+  const auto& queued = c.connection.multi.store_commands();
+  return std::ranges::find(queued, c.connection.node.table.find("zscan")->number) != queued.end();
+}
+
 dispatch_result once(connection_call& c) {
   if (!c.row.takes(c.size()))
     return c.reject(commands::wrong_arity(c.row.name));
@@ -109,6 +121,9 @@ dispatch_result submit_once(const connection_call& c) {
   if (const auto& needs = c.row.level_for(c.arguments) > wrapper.row.since ? c : wrapper;
       connection.node.level < needs.row.level_for(needs.arguments))
     return require_level(needs);
+  if (const auto& node = connection.node; !has_feature(node.level, feature::hashed_score_maps) && scans_sorted_set(c))
+    return has_feature(node.promised, feature::hashed_score_maps) ? require_level(wrapper, feature::hashed_score_maps)
+                                                                  : wrapper.reject(scan_may_differ);
   std::string head;
   commands::append_once(head, {connection.client.as.user, *id, *end, static_cast<std::uint64_t>(*number)});
   auto& replies = connection.requests.replies();

@@ -211,6 +211,7 @@ std::string encode(const health_report& report) {
   if (report.memory)
     visit_memory_details(write, *report.memory);
   visit_causes(write, report);
+  write(report.skipped_scripts);
   return bytes;
 }
 
@@ -226,6 +227,8 @@ std::optional<health_report> decode_health_report(std::string_view bytes) {
     visit_memory_details(read, *report.memory);
   if (!read.in.complete())
     visit_causes(read, report);
+  if (!read.in.complete())
+    read(report.skipped_scripts);
   return read.in.sound() ? std::optional{std::move(report)} : std::nullopt;
 }
 

@@ -87,6 +87,8 @@ struct health_report {
   bool snapshot_lacks_memory = false;
   std::optional<std::int64_t> certificate_ends_at; ///< See `service_state`.
   std::vector<lasting_hold> holds;
+  // Release 0.6 ends here.
+  std::uint64_t skipped_scripts = 0; ///< See `service_state`.
 
   /// Replaces all that the peer knows. The rest stays.
   void update(const peer_state& peer);

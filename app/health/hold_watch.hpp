@@ -21,6 +21,7 @@ struct service_state {
   hold_causes refusals = {}; ///< Since the last `service_state`.
   bool is_at_client_limit = false;
   bool is_memory_full = false;
+  std::uint64_t skipped_scripts = 0; ///< Since the node's start, because a replica's state was not the leader's.
   duration client_deadline = {};
   std::optional<std::int64_t> certificate_ends_at = {};    ///< In seconds since 1970. Nothing until that is near.
   std::shared_ptr<const sharding::shard_view> shards = {}; ///< Null unless the node is sharded.

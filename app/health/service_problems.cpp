@@ -79,6 +79,13 @@ cluster_problem certificate_problem(peer_id id, std::int64_t ends_at, std::int64
           "replace it, and", remedy::reload_certificates};
 }
 
+cluster_problem difference_problem(peer_id id, std::uint64_t scripts) {
+  return {"replica_differs", id,
+          node_name(id) + " has skipped the writes of " + std::to_string(scripts)
+              + (scripts == 1 ? " script" : " scripts") + ", because its state differs from the leader's",
+          "do not let it lead, and follow \"Replicas that differ\" in docs/operate/troubleshoot.md"};
+}
+
 void add_limit_problems(std::vector<cluster_problem>& problems, peer_id id, const health_report& report) {
   const auto node = node_name(id);
   if (report.is_at_client_limit)
@@ -109,6 +116,8 @@ std::vector<cluster_problem> service_problems(const std::vector<member_health>& 
       if (auto found = hold_problem(id, hold);
           found.node != nobody || std::ranges::count(problems, found.code, &cluster_problem::code) == 0)
         problems.push_back(std::move(found));
+    if (const auto scripts = each.report->skipped_scripts; scripts != 0)
+      problems.push_back(difference_problem(id, scripts));
     add_limit_problems(problems, id, *each.report);
     if (const auto ends_at = each.report->certificate_ends_at)
       problems.push_back(certificate_problem(id, *ends_at, each.report->wall_time / 1'000'000));

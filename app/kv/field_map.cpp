@@ -1,6 +1,7 @@
 #include "app/kv/field_map.hpp"
 
 #include "app/kv/command.hpp"
+#include "app/kv/fork_budget.hpp"
 #include "app/kv/hash.hpp"
 
 #include <algorithm>
@@ -164,6 +165,13 @@ field_map field_map::from_row(sequence items, bool is_small, std::uint16_t most_
 field_map field_map::copied(generation now) const {
   auto copy = *this;
   copy.items_ = items_.copied(now);
+  return copy;
+}
+
+field_map field_map::hashed(generation now) const {
+  const fork_budget::pause uncounted;
+  auto copy = *this;
+  copy.make_large(now);
   return copy;
 }
 

@@ -79,6 +79,8 @@ public:
   static field_map from_row(sequence items, bool is_small, std::uint16_t most_small = small_fields);
   /// An equal one that shares nothing.
   [[nodiscard]] field_map copied(generation now) const;
+  /// Returns the same fields in the order of their hashes, sharing nothing. No `fork_budget` counts that map.
+  [[nodiscard]] field_map hashed(generation now) const;
 
 private:
   struct position;

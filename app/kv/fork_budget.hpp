@@ -5,6 +5,7 @@
 #include "messages/drop_queue.hpp"
 #include "messages/fork_abandoned.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -37,6 +38,18 @@ public:
     bool was_on_;
   };
 
+  /// Lets no budget count until the end of its scope. Nothing that a budget has counted may be freed meanwhile.
+  class pause {
+  public:
+    pause() = default;
+    pause(const pause&) = delete;
+    pause& operator=(const pause&) = delete;
+    ~pause() { active_ = paused_; }
+
+  private:
+    fork_budget* paused_ = std::exchange(active_, nullptr);
+  };
+
   explicit fork_budget(std::uint64_t most_bytes) : most_bytes_{most_bytes}, outer_{std::exchange(active_, this)} {}
   fork_budget(const fork_budget&) = delete;
   fork_budget& operator=(const fork_budget&) = delete;
@@ -53,6 +66,12 @@ public:
   /// Lets a `drop_queue` take the fork's parts, which then count for longer. Only for a budget that gives no verdict.
   void allow_slices() { frees_at_once_.reset(); }
 
+  /// Makes the count independent of the form of score maps: see `score_map` in values.hpp.
+  void require_hashed_scores() { needs_hashed_scores_ = true; }
+  [[nodiscard]] bool needs_hashed_scores() const { return needs_hashed_scores_; }
+
+  /// Returns the highest count so far.
+  [[nodiscard]] std::uint64_t peak_bytes() const { return peak_bytes_; }
   [[nodiscard]] bool is_spent() { return has_thrown_ || !fits(0); }
   /// Throws `fork_abandoned` unless `bytes` more would fit.
   void require(std::uint64_t bytes = 0) {
@@ -63,11 +82,11 @@ public:
   }
 
   /// Counts bytes for good.
-  void add(std::uint64_t bytes) { bytes_ += bytes; }
+  void add(std::uint64_t bytes) { peak_bytes_ = std::max(peak_bytes_, bytes_ += bytes); }
   /// Counts bytes until `remove` names `part`. The fork alone must own that part.
   void add(const void* part, std::uint64_t bytes) {
     parts_[part] += bytes;
-    bytes_ += bytes;
+    add(bytes);
   }
   /// Returns the bytes that `part` had; 0 if it was never added.
   std::uint64_t remove(const void* part) {
@@ -92,9 +111,11 @@ private:
   std::optional<drop_queue::pause> frees_at_once_{std::in_place};
   std::function<bool(std::uint64_t)> grant_;
   std::uint64_t bytes_ = 0;
+  std::uint64_t peak_bytes_ = 0;
   std::unordered_map<const void*, std::uint64_t> parts_; ///< Never iterated.
   bool is_enforced_ = true;
   bool has_thrown_ = false;
+  bool needs_hashed_scores_ = false;
 };
 
 } // namespace troupe::kv

@@ -94,7 +94,9 @@ struct apply_context {
   /// No command of the entry may take `databases::live_bytes` beyond this.
   static constexpr std::uint64_t no_bound = ~std::uint64_t{};
   std::uint64_t most_live_bytes = no_bound;
-  bool lacks_room = false; ///< That bound has refused a command of the entry.
+  /// No command of the entry may hold more beside the store: see `call::require_scratch`.
+  std::uint64_t most_scratch_bytes = no_bound;
+  bool lacks_room = false; ///< One of these bounds has refused a command of the entry.
   /// The last command was refused for memory or for an import, and has changed nothing. Its caller resets this.
   bool is_refused = false;
   passed_limit passed = passed_limit::none; ///< Of the last command. Its caller resets this, too.

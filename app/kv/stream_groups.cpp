@@ -75,10 +75,9 @@ void stream_value::put_consumer(generation now, std::uint64_t group, consumer& c
 }
 
 void stream_value::erase_consumer(generation now, std::uint64_t group, std::uint64_t number) {
-  std::vector<stream_id> gone;
-  walk_held(group, number, {}, [&](const delivery& each) { return gone.push_back(each.id), true; });
-  for (const auto id : gone)
-    erase_key(now, deliveries, key_of(group, id));
+  // The walk is over `held_ids`, which stay as they are meanwhile.
+  walk_held(group, number, {},
+            [&](const delivery& each) { return erase_key(now, deliveries, key_of(group, each.id)), true; });
   erase_at(now, held_ids, first_of(held_ids, number), held_count(number));
   erase_key(now, names, key_of(group, consumer_at(number).name));
   erase_key(now, members, key_of_activity(number));

@@ -1,5 +1,6 @@
 #include "app/kv/values.hpp"
 
+#include "app/kv/fork_budget.hpp"
 #include "app/kv/hash.hpp"
 #include "app/protocol/integer.hpp"
 
@@ -360,6 +361,9 @@ std::optional<std::uint64_t> sorted_set_value::rank(std::string_view member) con
 field_map& sorted_set_value::scores(generation now) {
   if (scores_->made != now)
     scores_ = held{new score_map{now, scores_->all}};
+  if (scores_->all.is_small())
+    if (const auto* budget = fork_budget::active(); budget != nullptr && budget->needs_hashed_scores())
+      scores_->all = scores_->all.hashed(now);
   return scores_->all;
 }
 

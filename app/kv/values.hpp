@@ -103,6 +103,10 @@ private:
 };
 
 /// The score of each member, which only a large sorted set knows beside its order.
+///
+/// Its form depends on the replica's history. Take a set that has shrunk from 200 to 100 members: its map stays hashed,
+/// but `from_rows` makes a small one, and released logs rely on that. So from `feature::hashed_score_maps` on, a small
+/// map is hashed before each use that would show its form: a scan, and a change that a trial counts.
 struct score_map : counted {
   score_map(generation now, field_map all) : counted{now}, all{std::move(all)} {}
   field_map all;
@@ -154,10 +158,13 @@ public:
   void walk_back(F see, std::uint64_t from) const {
     in_order_.walk_back(from, [&](std::string_view item) { return static_cast<bool>(see(entry_of(item))); });
   }
-  /// See `field_map::scan`.
+  /// See `field_map::scan`. Unless it `needs_hashed_scores`, replicas may differ: see `score_map`.
   template <class F>
-  [[nodiscard]] std::uint64_t scan(std::uint64_t cursor, std::uint64_t count, F see, cursor_form form) const {
+  [[nodiscard]] std::uint64_t scan(std::uint64_t cursor, std::uint64_t count, F see, cursor_form form,
+                                   bool needs_hashed_scores) const {
     const auto see_field = [&](const field_map::entry& each) { see(entry{score_of(each.value), each.field}); };
+    if (!is_small() && needs_hashed_scores && scores_->all.is_small())
+      return scores_->all.hashed(0).scan(cursor, count, see_field, form);
     if (!is_small())
       return scores_->all.scan(cursor, count, see_field, form);
     walk([&](const entry& each) { return see(each), true; });

@@ -69,7 +69,6 @@ struct log_ignored {
 };
 struct log_failed_login {};
 struct log_own_password {}; ///< CONFIG SET has changed `requirepass`, and the other members keep theirs.
-struct log_failed_guard {}; ///< The effects of a script were refused, which only a bug can cause.
 struct audit {
   std::string user;
   std::string subcommand; ///< Refusals are throttled by it.
@@ -85,12 +84,12 @@ struct await_reports {
 } // namespace client_action
 
 /// The server executes them in order, before the connection's next command.
-using client_actions = std::vector<
-    std::variant<client_action::fetch_status, client_action::change_members, client_action::raise_level,
-                 client_action::hand_over, client_action::apply_settings, client_action::apply_pause,
-                 client_action::kill, client_action::unblock, client_action::push, client_action::feed_monitors,
-                 client_action::log_message, client_action::log_ignored, client_action::log_failed_login,
-                 client_action::audit, client_action::log_own_password, client_action::log_failed_guard,
-                 client_action::change_shards, client_action::kill_script, client_action::await_reports>>;
+using client_actions =
+    std::vector<std::variant<client_action::fetch_status, client_action::change_members, client_action::raise_level,
+                             client_action::hand_over, client_action::apply_settings, client_action::apply_pause,
+                             client_action::kill, client_action::unblock, client_action::push,
+                             client_action::feed_monitors, client_action::log_message, client_action::log_ignored,
+                             client_action::log_failed_login, client_action::audit, client_action::log_own_password,
+                             client_action::change_shards, client_action::kill_script, client_action::await_reports>>;
 
 } // namespace troupe::resp

@@ -183,7 +183,8 @@ struct node_state {
   std::uint64_t evicted_keys = 0;
   std::uint64_t keyspace_hits = 0;
   std::uint64_t keyspace_misses = 0;
-  std::uint64_t saved_changes = 0; ///< `store_statistics::changes` at the last SAVE or BGSAVE.
+  std::uint64_t skipped_scripts = 0; ///< Since the start: see `store_statistics`.
+  std::uint64_t saved_changes = 0;   ///< `store_statistics::changes` at the last SAVE or BGSAVE.
   bool saved_new_forms = false;
   resp::slow_log slow_log;
   latency_events latency;

@@ -41,12 +41,12 @@ void client_log::ignored(const std::string& option) {
                              + " why=\"it is accepted, but has no effect\""});
 }
 
-void client_log::failed_guard() {
-  if (const auto times = throttle_.times("guard", node_.now); times > 0)
-    out_.add(action::log{action::log::warn,
-                         "event=script_guard_failed times=" + std::to_string(times)
-                             + " why=\"a script ran on another state than the replicas have, and "
-                               "had no effect\" remedy=\"retry it, and report this bug\""});
+void client_log::skipped_scripts(std::uint64_t count) {
+  out_.add(action::log{action::log::warn,
+                       "event=script_guard_failed times=" + std::to_string(count)
+                           + " why=\"this replica's state is not the one on which the leader ran a script, so it lacks "
+                             "that script's writes\" remedy=\"see 'Replicas that differ' in "
+                             "docs/operate/troubleshoot.md, and report this bug\""});
 }
 
 void client_log::script_limit(const commands::script_limit_hit& hit) {

@@ -24,7 +24,7 @@ public:
   void own_password();
   /// Logs each option once. `option` must not be a client's own text.
   void ignored(const std::string& option);
-  void failed_guard();
+  void skipped_scripts(std::uint64_t count);
   void script_limit(const commands::script_limit_hit& hit);
   void debug_message(std::string_view text);
   /// Logs nothing if `why` is empty.

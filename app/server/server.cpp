@@ -422,6 +422,9 @@ void server::handle(const commands::store_statistics& found) {
   node_.evicted_keys += found.evicted_keys;
   node_.keyspace_hits += found.hits;
   node_.keyspace_misses += found.misses;
+  node_.skipped_scripts += found.skipped_scripts;
+  if (found.skipped_scripts != 0)
+    log_.skipped_scripts(found.skipped_scripts);
   eviction_.note_statistics();
   memory_.note_statistics();
   if (submissions_.holds_any() || node_.paused.has_writers)

@@ -9,7 +9,8 @@ namespace troupe::resp {
 
 namespace {
 
-/// Adds the keys of a moving shard's copy. Its other figures would double those of the shard itself.
+/// Adds the keys and skipped scripts of a moving shard's copy. Its other figures would double those of the shard
+/// itself.
 class copy_key_counter final : public machine_visitor {
 public:
   explicit copy_key_counter(commands::store_statistics& to) : to_{to} {}
@@ -20,6 +21,7 @@ public:
       store->add_statistics(own);
     else if (auto* composite = dynamic_cast<composite_machine*>(&machine))
       composite->visit_parts(*this);
+    to_.skipped_scripts += own.skipped_scripts;
     for (std::size_t database = 0; database < own.keys.size(); ++database) {
       to_.keys.at(database) += own.keys.at(database);
       to_.expiring.at(database) += own.expiring.at(database);

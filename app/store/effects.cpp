@@ -469,6 +469,8 @@ bool apply_effects(const effect_target& store, std::string_view content, std::st
       && ((!wrapper->empty() && !ends_watches) || !kv::command_reader{parts}.next()->starts_with('r')))
     return false;
   if (!precondition->empty() && *precondition != precondition_of(store)) {
+    if (store.skipped_scripts != nullptr)
+      ++*store.skipped_scripts;
     reply::append_error(out, precondition_failed);
     return true;
   }
@@ -483,6 +485,7 @@ bool apply_effects(const effect_target& store, std::string_view content, std::st
     kv::append_argument(out.append(denial_mark), *denial);
   // The leader has found that the effects fit.
   const scoped_value unbounded{store.all.context().most_live_bytes, kv::apply_context::no_bound};
+  const scoped_value any_scratch{store.all.context().most_scratch_bytes, kv::apply_context::no_bound};
   repeating_runner runner{parts, store.keys};
   const scoped_value in_use{store.all.context().scripts, &runner};
   if (std::string unused; ends_watches)

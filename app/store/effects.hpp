@@ -167,6 +167,7 @@ struct effect_target {
   /// Takes the milliseconds for which a long request holds up the log. No lease is to end for them.
   std::int64_t* held_up = nullptr;
   std::uint64_t cache_bytes = kv::script_catalog::most_bytes; ///< For `script_request`.
+  std::uint64_t* skipped_scripts = nullptr; ///< Counts the entries whose precondition is not the store's state.
 };
 
 /// Returns whether the content of `opcode::request` has a first call. Changes nothing.

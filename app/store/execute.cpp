@@ -240,9 +240,11 @@ void execute(kv::databases& all, const command& row, const call_header& header, 
     call present{arguments, all, header.database, reply_writer{out, header.resp3, most_bytes}, header.seed.value_or(0),
                  may_wait};
     present.reply.skip_bulks(all.context().skipped_reply_bytes);
-    if (row.is_pure_read() && !may_wait && (!all.context().is_reply_replicated || all.context().is_in_script))
+    if (row.is_pure_read() && !may_wait && (!all.context().is_reply_replicated || all.context().is_in_script)) {
       present.reply.guard_by(all.context().memory_before,
                              (is_entry || all.context().is_shard) && !all.context().is_in_script);
+      present.guard_scratch_by(all.context().memory_before);
+    }
     if (header.limits && has_feature(all.context().level, feature::logged_hash_limits))
         [[unlikely]] // Only limits in the entry are the same at all replicas.
       present.small_hash_bytes =

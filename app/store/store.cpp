@@ -1,6 +1,7 @@
 #include "app/store/store.hpp"
 #include "app/store/short_entries.hpp"
 
+#include "app/commands/growth.hpp"
 #include "app/kv/fork_budget.hpp"
 #include "app/protocol/reply.hpp"
 #include "app/store/execute.hpp"
@@ -98,19 +99,22 @@ void store::evict_for_entry() {
                               account_->budget() > -2 * quarter);
 }
 
-inline void store::open_account() {
+inline void store::open_account(feature_level level) {
   auto& context = all_.context();
   context.lacks_room = false;
   if (!account_->is_set) {
     live_bytes_before_.reset();
     context.account = nullptr;
-    context.most_live_bytes = apply_context::no_bound;
+    context.most_live_bytes = context.most_scratch_bytes = apply_context::no_bound;
     return;
   }
   live_bytes_before_ = all_.live_bytes();
   session_bytes_before_ = state_.sessions.bytes();
   context.account = account_;
   context.most_live_bytes = *live_bytes_before_ + account_->entry_room();
+  context.most_scratch_bytes = has_feature(level, feature::bounded_trials)
+      ? commands::most_scratch_bytes(account_->entry_room())
+      : apply_context::no_bound;
   room_before_ = account_->budget();
   all_.shared().is_full = lacks_room();
 }
@@ -136,7 +140,7 @@ inline void store::settle_account() {
 }
 
 inline void store::begin_entry(const command& entry) {
-  open_account();
+  open_account(entry.level);
   all_.begin_entry(entry.index.value(), all_.clock().at(entry.leader_time));
   all_.context().level = entry.level;
   all_.context().is_awaited = entry.is_awaited;
@@ -278,13 +282,14 @@ commands::effect_target store::as_effect_target() {
           [this](std::string_view entry, std::string& out) { execute(entry, true, out); },
           all_.context().keys,
           &held_up_,
-          options_.script_cache_bytes};
+          options_.script_cache_bytes,
+          &skipped_scripts_};
 }
 
 void store::end_entries() {
   account_ = &state_.account;
   all_.context().account = nullptr;
-  all_.context().most_live_bytes = apply_context::no_bound;
+  all_.context().most_live_bytes = all_.context().most_scratch_bytes = apply_context::no_bound;
   all_.context().feed = nullptr;
   all_.context().events = nullptr;
   all_.context().keys = nullptr;
@@ -328,6 +333,7 @@ void store::add_statistics(commands::store_statistics& to) {
         static_cast<double>(all_.at(number).mean_deadline()) * static_cast<double>(all_.at(number).expiring());
   }
   to.evicted_keys += std::exchange(all_.shared().evicted_keys, 0);
+  to.skipped_scripts += std::exchange(skipped_scripts_, 0);
   to.hits += std::exchange(reads_->hits, 0);
   to.misses += std::exchange(reads_->misses, 0);
   if (listeners_.role != store_listeners::shard)

@@ -153,7 +153,7 @@ private:
   void begin_entries();
   void begin_entry(const command& entry);
   void end_entry();
-  void open_account();
+  void open_account(feature_level level);
   void settle_account();
   [[nodiscard]] bool lacks_room() const;
   [[nodiscard]] std::int64_t growth_of_entry() const;
@@ -202,6 +202,7 @@ private:
   commands::open_backups backups_;
   users::confirmations confirmations_;
   std::int64_t held_up_ = 0;       ///< See `effect_target`. Only within an entry.
+  std::uint64_t skipped_scripts_ = 0; ///< Not reported yet.
   bool has_abandoned_snapshot_ = false; ///< Not reported yet.
   bool is_fork_ = false;
   bool was_forked_ = false;   ///< Since the last entry.

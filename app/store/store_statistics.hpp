@@ -39,6 +39,7 @@ struct store_statistics {
   std::uint64_t evicted_keys = 0;
   std::uint64_t hits = 0;
   std::uint64_t misses = 0;
+  std::uint64_t skipped_scripts = 0;              ///< Their precondition was not the store's state.
   std::vector<kv::read_sample> read_samples = {}; ///< Group 0's.
   bool has_abandoned_snapshot = false;            ///< For lack of memory.
 

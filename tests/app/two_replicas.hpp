@@ -48,24 +48,26 @@ inline line with(line words, const line& part, int times) {
 struct two_replicas {
   std::string apply(std::string_view content) {
     ++index;
-    answer_list answers;
-    for (const bool is_awaited : {true, false}) {
-      const command entry{log_index{index}, term_number{1}, 1000, 0, content, level, is_awaited};
-      answer_list own;
-      REQUIRE((is_awaited ? replying : other).apply({&entry, 1}, own) == 1);
-      answers.add(own.bytes);
-    }
+    auto reply = apply_to(replying, content, true);
+    dropped = apply_to(other, content, false);
     CHECK(replying.state_hash() == other.state_hash());
-    dropped = answers.at(1);
-    return std::string{answers.at(0)};
+    return reply;
+  }
+  /// Applies the entry `index` to one of them.
+  std::string apply_to(kv::store& store, std::string_view content, bool is_awaited) const {
+    const command entry{log_index{index}, term_number{1}, time, 0, content, level, is_awaited};
+    answer_list answers;
+    REQUIRE(store.apply({&entry, 1}, answers) == 1);
+    return std::move(answers.bytes);
   }
   std::string write(const line& words) { return apply(as_write(words)); }
 
   feature_level level = 2;
-  kv::store replying;
-  kv::store other;
-  std::string dropped; ///< The last answer of `other`.
+  kv::store replying{};
+  kv::store other{};
+  std::string dropped{}; ///< The last answer of `other`.
   std::uint64_t index = 0;
+  std::int64_t time = 1000; ///< In microseconds.
 };
 
 } // namespace troupe::testing::costs

@@ -176,6 +176,9 @@ TEST_CASE("Effects that meet another state, and requests that reach the log, cha
   const auto effects = both.leader.fork()->evaluate(both.next(request), both.limits).content;
   both.ask({"SET", "n", "5"});
   CHECK(commands::is_failed_precondition(both.apply(effects)));
+  commands::store_statistics found;
+  both.follower.add_statistics(found);
+  CHECK(found.skipped_scripts == 1);
   CHECK(both.apply(request).starts_with("-ERR the leader gave up"));
   CHECK(both.apply(entry_of({"EVAL", "return redis.call('incr','n')", "0"})).starts_with("-ERR"));
   CHECK(both.ask({"GET", "n"}) == "$1\r\n5\r\n");

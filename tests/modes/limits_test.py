@@ -104,12 +104,18 @@ def check_streams(case, _, call):
     group = "XREADGROUP", "GROUP", "g", "c", *both
     for command in ("XREAD", *both, 0, 0), (*group, ">", ">"):
         check_error(case, call.transaction(command, ("DEL", "{s}long")), "^EXECABORT .* lower COUNT")
-    case.assertEqual(read("XREAD", *both, 0, 0), [IDS[:50]])
+    for command in ("XREAD", *both, 0, 0), ("XREAD", "COUNT", 0, *both, 0, 0), (*group, ">", ">"):
+        check_error(case, call(*command), "limit of 48 MiB")
+    case.assertEqual(call("XPENDING", "{s}long", "g")[0], 0)
+    case.assertEqual(read("XREAD", "COUNT", 99, *both, 0, 0), [IDS[:50]])
+    case.assertEqual(read("XREAD", "BLOCK", 0, *both, 0, 0), [IDS[:50]])
     case.assertEqual(read("XREAD", *both, IDS[49], 0), [IDS[50:], IDS[:1]])
-    case.assertEqual(read(*group, ">", ">"), [IDS[:50]])
+    counted = "XREADGROUP", "GROUP", "g", "c", "COUNT", 99, *both
+    case.assertEqual(read(*counted, ">", ">"), [IDS[:50]])
     case.assertEqual(call("XPENDING", "{s}long", "g")[0], 50)
     case.assertEqual(read(*group, ">", ">"), [IDS[50:], IDS[:1]])
-    case.assertEqual(read(*group, 0, 0), [IDS[:49], IDS[:1]])
+    check_error(case, call(*group, 0, 0), "limit of 48 MiB .* COUNT")
+    case.assertEqual(read(*counted, 0, 0), [IDS[:49], IDS[:1]])
     cursor, claimed, _ = call("XAUTOCLAIM", "{s}long", "g", "d", 0, 0)
     case.assertEqual((cursor, ids(claimed)), (IDS[50], IDS[:50]))
     check_error(case, call("XCLAIM", "{s}long", "g", "e", 0, *IDS), "nothing was done")

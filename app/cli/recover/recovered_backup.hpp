@@ -24,11 +24,13 @@ public:
   void add_root(kv::store& store) {
     if (store.state().all.shared().notes.last_import().is_following)
       std::cerr << "warning: an import was under way, so the backup may lack keys of its source\n";
+    warn_of_skipped_scripts(store);
     add(commands::rdb_writer{store.state().all, *store.state().users});
   }
 
   /// Adds the keys of a shard.
   void add_shard(kv::store& store) {
+    warn_of_skipped_scripts(store);
     add(commands::rdb_writer::of_shard(store.state().all));
     ++shards_;
   }
@@ -45,6 +47,14 @@ public:
   }
 
 private:
+  static void warn_of_skipped_scripts(kv::store& store) {
+    commands::store_statistics found;
+    store.add_statistics(found);
+    if (found.skipped_scripts != 0)
+      std::cerr << "warning: this disk's state differs from its leader's, so the backup lacks the writes of "
+                << found.skipped_scripts << " scripts; another node's disk may have them\n";
+  }
+
   void add(commands::rdb_writer writer) {
     keys_ += writer.keys();
     require(joined_.add(writer));

@@ -167,8 +167,10 @@ void hrandfield(call& c) {
   const auto* hash = c.find<hash_value>(c[1]);
   const auto count = live_field_count(c, hash);
   std::vector<std::uint64_t> places; // Only while some fields are due.
-  if (hash != nullptr && count < hash->size())
+  if (hash != nullptr && count < hash->size()) {
+    c.require_scratch(2 * count * sizeof count);
     walk_live_fields(c, hash, [&](const auto& /*field*/, std::uint64_t place) { places.push_back(place); });
+  }
   const auto field_at = [&](std::uint64_t place) { return hash->fields.at(places.empty() ? place : places[place]); };
   if (c.size() == 2)
     return hash != nullptr ? c.reply.bulk(field_at(c.draw(count)).field) : c.reply.null();

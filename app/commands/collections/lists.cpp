@@ -200,10 +200,12 @@ std::vector<std::uint64_t> places_of(const call& c, const list_value& list, std:
     c.spend_on(element);
     ++seen;
     if (element == wanted) {
-      if (how.skipped > 0)
+      if (how.skipped > 0) {
         --how.skipped;
-      else
+      } else {
+        c.require_scratch(2 * sizeof seen);
         places.push_back(how.is_backwards ? list.size() - seen : seen - 1);
+      }
     }
     return seen != how.compared && (how.most == 0 || places.size() < how.most);
   };

@@ -22,6 +22,7 @@ std::vector<const set_value*> sets_of(const call& c, call::words keys) {
 
 /// A set that shares nothing with that of the key.
 set_value copy_of(const call& c, std::string_view key, const set_value& set) {
+  c.require_scratch(set.live_bytes());
   if (set.size() > set_value::most_integers) {
     auto copy = c.db.copy_of(*c.db.find(key), {});
     return std::move(copy.change<set_value>());
@@ -29,6 +30,11 @@ set_value copy_of(const call& c, std::string_view key, const set_value& set) {
   set_value copy; // Member by member: it may be one of integers, even if the first no longer is.
   set.walk([&](std::string_view member) { return copy.add(c.db.now(), member), true; });
   return copy;
+}
+
+void add_to_result(const call& c, set_value& made, std::string_view member) {
+  if (made.add(c.db.now(), member))
+    c.require_scratch_for(member);
 }
 
 bool has_member(const call& c, const set_value& set, std::string_view member) {
@@ -63,7 +69,7 @@ set_value union_of(const call& c, call::words keys) {
     if (i != largest && sets[i] != nullptr)
       sets[i]->walk([&](std::string_view member) {
         c.spend_on(member);
-        return made.add(c.db.now(), member), true;
+        return add_to_result(c, made, member), true;
       });
   return made;
 }
@@ -90,7 +96,7 @@ set_value difference_of(const call& c, call::words keys) {
   set_value made;
   first->walk([&](std::string_view member) {
     if (std::none_of(sets.begin() + 1, sets.end(), [&](const set_value* each) { return has_member(c, *each, member); }))
-      made.add(c.db.now(), member);
+      add_to_result(c, made, member);
     return true;
   });
   return made;
@@ -130,6 +136,7 @@ void sinter(call& c) {
   std::string found;
   std::uint64_t count = 0;
   walk_common(c, sets_of(c, c.arguments.subspan(1)), [&](std::string_view member) {
+    c.require_scratch_for(member);
     reply::append_bulk(found, member);
     return ++count, true;
   });
@@ -140,7 +147,7 @@ void sinter(call& c) {
 void sinterstore(call& c) {
   set_value made;
   walk_common(c, sets_of(c, c.arguments.subspan(2)),
-              [&](std::string_view member) { return made.add(c.db.now(), member), true; });
+              [&](std::string_view member) { return add_to_result(c, made, member), true; });
   store_set(c, std::move(made));
 }
 

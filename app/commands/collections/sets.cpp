@@ -132,7 +132,7 @@ void spop(call& c) {
   const auto count = static_cast<std::uint64_t>(wanted);
   std::vector<std::string> members;
   for (const auto place : c.draw_different(count, found->size()))
-    members.push_back(found->at(place));
+    c.require_scratch(2 * sizeof(std::string) + members.emplace_back(found->at(place)).size());
   if (c.size() > 2)
     c.reply.set(members.size());
   for (const auto& member : members)

@@ -51,6 +51,8 @@ public:
       return sorted_->score(member);
     return set_ != nullptr && set_->contains(member) ? std::optional{1.0} : std::nullopt;
   }
+  /// Counts the scratch memory for one member of a result: its entry, its place in a map, and its text.
+  void require_entry() const { call_->require_scratch(96); }
   /// Whether members are made into text while they are walked, and gone then. Others stay until the next change.
   [[nodiscard]] bool has_passing_text() const { return set_ != nullptr && set_->is_integers(); }
   /// Calls `see(entry)` with each member until it returns false.
@@ -155,6 +157,9 @@ struct member_hash {
 /// Scores by member, in no order: what is made of them is sorted.
 using score_map = std::pmr::unordered_map<std::string_view, double, member_hash>;
 
+/// More buckets would take scratch memory that nothing has counted yet.
+constexpr std::uint64_t most_reserved_members = std::uint64_t{1} << 19;
+
 std::vector<entry> entries_of(const score_map& scores) {
   std::vector<entry> made;
   made.reserve(scores.size());
@@ -167,7 +172,7 @@ std::vector<entry> union_of(request& asked) {
   asked.sort_sources();
   std::pmr::monotonic_buffer_resource nodes;
   score_map scores{&nodes};
-  scores.reserve(asked.sources.back().size());
+  scores.reserve(std::min<std::uint64_t>(asked.sources.back().size(), most_reserved_members));
   for (const auto& each : asked.sources)
     each.walk([&](const entry& one) {
       auto score = weighted(one.score, each.weight);
@@ -175,7 +180,7 @@ std::vector<entry> union_of(request& asked) {
         score = 0;
       const auto [at, is_new] = scores.try_emplace(asked.kept(each, one.member), score);
       if (is_new)
-        return true;
+        return each.require_entry(), true;
       at->second = asked.joined(at->second, score);
       if (each.has_passing_text())
         asked.texts.pop_back();
@@ -199,6 +204,7 @@ std::vector<entry> intersection_of(request& asked) {
         return true;
       score = asked.joined(score, weighted(*more, each->weight));
     }
+    smallest.require_entry();
     made.push_back({score, asked.kept(smallest, one.member)});
     return made.size() != asked.limit;
   });
@@ -215,16 +221,20 @@ std::vector<entry> difference_of(request& asked) {
   if (first.size() * asked.sources.size() / 2 > members) {
     std::pmr::monotonic_buffer_resource nodes;
     score_map scores{&nodes};
-    first.walk([&](const entry& one) { return scores.emplace(asked.kept(first, one.member), one.score), true; });
+    first.walk([&](const entry& one) {
+      first.require_entry();
+      return scores.emplace(asked.kept(first, one.member), one.score), true;
+    });
     for (const auto& each : others)
       each.walk([&](const entry& one) { return scores.erase(one.member), !scores.empty(); });
     return entries_of(scores);
   }
   std::vector<entry> made;
   first.walk([&](const entry& one) {
-    if (std::none_of(others.begin(), others.end(),
-                     [&](const source& each) { return each.score(one.member).has_value(); }))
-      made.push_back({one.score, asked.kept(first, one.member)});
+    if (std::ranges::any_of(others, [&](const source& each) { return each.score(one.member).has_value(); }))
+      return true;
+    first.require_entry();
+    made.push_back({one.score, asked.kept(first, one.member)});
     return true;
   });
   return made;
@@ -246,8 +256,10 @@ void tell(call& c, std::vector<entry> made, bool with_scores) {
 /// Stores what was made under the key of argument 1, and replies with its size.
 void store_sorted_set(call& c, std::vector<entry> made) {
   sorted_set_value value;
-  for (const auto& each : sorted(std::move(made)))
+  for (const auto& each : sorted(std::move(made))) {
+    c.require_scratch_for(each.member, true);
     value.push_back(c.db.now(), each.member, each.score);
+  }
   const auto size = value.size();
   c.put(c[1], std::move(value), event_class::sorted_set, lower_case(c[0]));
   c.reply.integer(size);

@@ -185,6 +185,7 @@ void reply_with_range(call& c, std::size_t i, range_options options, bool names_
     if (value != nullptr)
       walk_range(*value, found, false, [&](const sorted_set_value::entry& each) {
         c.spend_on(each.member);
+        c.require_scratch_for(each.member, true);
         made.put(c.db.now(), each.member, each.score);
       });
     c.put(c[1], std::move(made), event_class::sorted_set, "zrangestore");

@@ -218,7 +218,7 @@ void zscan(call& c) {
                                               : plain_text_of;
       page.add(as_text(each.score));
     };
-    return value->scan(cursor, count, see, options.form);
+    return value->scan(cursor, count, see, options.form, c.has_level(feature::hashed_score_maps));
   });
 }
 

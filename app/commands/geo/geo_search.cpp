@@ -94,8 +94,10 @@ std::vector<place> places_in(const call& c, const sorted_set_value& set, const a
             return false;
           c.spend_on(each.member);
           const auto at = geo::position_of(each.score);
-          if (const auto distance = wanted.where->distance_to(at))
+          if (const auto distance = wanted.where->distance_to(at)) {
+            c.require_scratch(2 * sizeof(place));
             found.push_back({each.member, each.score, at, *distance / wanted.unit});
+          }
           return !is_enough();
         },
         set.first_from(range.first, false));
@@ -115,8 +117,10 @@ std::vector<place> places_in(const call& c, const sorted_set_value& set, const a
 
 void store_places(call& c, const area_search& wanted, const std::vector<place>& found) {
   sorted_set_value made;
-  for (const auto& each : found)
+  for (const auto& each : found) {
+    c.require_scratch_for(each.member, true);
     made.put(c.db.now(), each.member, wanted.stores_distance ? each.distance : each.score);
+  }
   c.put(*wanted.store, std::move(made), event_class::sorted_set,
         c.is(0, "geosearchstore") ? "geosearchstore" : "georadiusstore");
   c.reply.integer(static_cast<std::uint64_t>(found.size()));

@@ -197,6 +197,7 @@ void copy(call& c) {
       && found->as<kv::hash_value>().count_due(c.now() + 1) > 0)
     call::refuse(phrases::has_due_fields);
   c.require_memory(found->live_bytes(), to.find(c[2]));
+  c.require_scratch(found->live_bytes()); // A value that it replaces goes only afterwards.
   c.spend_on(*found);
   to.put_record(to.copy_of(*found, c[2]));
   to.notify(event_class::generic, "copy_to", c[2]);

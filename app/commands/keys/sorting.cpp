@@ -165,8 +165,10 @@ void sort_with(call& c, sort_options options) {
   }
   std::vector<std::string> texts;
   std::vector<sorted_item> items;
-  if (from != nullptr)
+  if (from != nullptr) {
+    c.require_scratch(from->size() * sizeof(sorted_item) * 3 / 2); // Sorting takes a buffer for half of them.
     items = items_of(*from, !options.is_sorted && options.is_descending, texts);
+  }
   if (options.is_sorted)
     put_in_order(c, options, items);
   cut(options, items);
@@ -191,6 +193,7 @@ void sort_with(call& c, sort_options options) {
   for (const auto& each : items)
     for (const auto pattern : options.gets) {
       results.emplace_back(looked_up(c, pattern, each.item).value_or(""));
+      c.require_scratch(2 * (sizeof(std::string) + results.back().size())); // The list gets a copy.
       bytes += results.back().size() + bytes_beside;
       if (bytes > kv::max_answer_bytes && !is_copy)
         call::refuse_at_limit(

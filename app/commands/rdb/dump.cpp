@@ -20,6 +20,7 @@ void dump_key(call& c) {
   const auto* found = c.db.find(c[1]);
   if (found == nullptr)
     return c.reply.null();
+  c.require_scratch(found->live_bytes());
   c.reply.bulk(dump::payload_of(*found));
 }
 
@@ -49,6 +50,7 @@ void restore(call& c) {
     call::refuse("ERR Invalid TTL value, must be >= 0");
   auto from = dump::reader_of(c[3], dump::origin::restore, c.knows_newer());
   from.small_hash_bytes = c.small_hash_bytes;
+  from.grows_for = &c;
   auto made = dump::value_from(from, c.db.now(), c[1]);
 
   // A time that is too far away counts as past, as in Redis.

@@ -140,6 +140,8 @@ void reader::grow(std::uint64_t bytes) {
     call::refuse_at_limit(
         "ERR DUMP payload unpacks to more than 100 times its size, or 512 MiB: copy the value in parts");
   room_ -= bytes;
+  if (grows_for != nullptr)
+    grows_for->require_scratch(bytes);
 }
 
 std::string_view reader::bytes(std::uint64_t count) {

@@ -8,6 +8,10 @@
 #include <string>
 #include <string_view>
 
+namespace troupe::commands {
+class call;
+} // namespace troupe::commands
+
 namespace troupe::commands::dump {
 
 /// CRC-64 as Jones gave it, with all bits in reverse; `before` is that of the bytes in front of these.
@@ -51,6 +55,7 @@ public:
   void grow(std::uint64_t bytes);
 
   std::size_t small_hash_bytes = 64; ///< See `call::small_hash_bytes`.
+  const call* grows_for = nullptr;   ///< If set, growth counts as that command's scratch memory.
   bool has_newer_forms = false;      ///< The payload is of a later version than Redis 7.0's.
   bool is_of_valkey = false;         ///< From version 9 on, Valkey numbers its forms apart from Redis.
 

@@ -5,6 +5,7 @@
 #include "app/commands/call.hpp"
 #include "app/commands/growth.hpp"
 #include "app/commands/table.hpp"
+#include "app/commands/trial.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/values.hpp"
 #include "app/protocol/slots.hpp"
@@ -165,6 +166,14 @@ std::string execute_imported(kv::databases& all, const std::vector<planned_comma
   return {};
 }
 
+bool fit_together(kv::databases& all, const std::vector<planned_command>& writes) {
+  const auto growth = estimate_growth(all, writes);
+  if (growth.verdict != growth_estimate::in_doubt)
+    return growth.verdict == growth_estimate::fits;
+  const auto run = [&](kv::databases& trial) { static_cast<void>(execute_imported(trial, writes)); };
+  return try_on_fork(all, run, {all.context().most_live_bytes, growth.most_copied_bytes}).fits;
+}
+
 void apply_import_step(call& c) {
   auto state = c.all.shared().notes.last_import();
   const auto step = import_number_at(c, 4);
@@ -176,7 +185,7 @@ void apply_import_step(call& c) {
   if (step != state.step && state.failure.empty()) {
     staged_command staged;
     const auto writes = imported_commands(c, staged);
-    if (!fit_together(c.all, writes, [&](kv::databases& trial) { static_cast<void>(execute_imported(trial, writes)); }))
+    if (!fit_together(c.all, writes))
       call::refuse(out_of_memory);
     state.failure = execute_imported(c.all, writes);
     state.step = step;

@@ -45,6 +45,7 @@ void merge_collection(call& c, const kv::record& part) {
 /// `pieces` is the key that the command removes afterwards, or null.
 void merge_into_key(call& c, std::string_view payload, const kv::record* pieces = nullptr) {
   auto from = dump::reader_of(payload, dump::origin::merge, c.knows_newer());
+  from.grows_for = &c;
   const auto part = dump::value_from(from, c.db.now(), {});
   c.require_memory(part.live_bytes(), pieces);
   switch (part.what()) {

@@ -86,8 +86,10 @@ void xpending(call& c) {
   const auto see = [&](const delivery& each) {
     if (each.id > last || told.size() == most)
       return false;
-    if (idle_time(c, each) >= least_idle)
+    if (idle_time(c, each) >= least_idle) {
+      c.require_scratch(2 * sizeof each);
       told.push_back(each);
+    }
     return true;
   };
   if (c.size() == first_at + 3)
@@ -263,7 +265,7 @@ void xautoclaim(call& c) {
   stream_id next;
   std::vector<delivery> taken;
   std::vector<stream_id> gone;
-  stream_page page{c};
+  stream_page page{c.page_bytes()};
   found.stream.walk_deliveries(group, first, [&](const delivery& each) {
     const auto entry = found.stream.find(each.id);
     const bool is_returned = !entry || idle_time(c, each) >= least_idle;
@@ -275,6 +277,7 @@ void xautoclaim(call& c) {
     --visits_left;
     if (!is_returned)
       return true;
+    c.require_scratch(2 * sizeof each);
     entry ? taken.push_back(each) : gone.push_back(each.id);
     --left;
     return true;

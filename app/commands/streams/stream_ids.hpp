@@ -36,7 +36,7 @@ void say(reply_writer& reply, const kv::stream_value::entry& entry);
 /// Decides how many entries fit into a reply whose caller asks again for the rest. See `call::page_bytes`.
 class stream_page {
 public:
-  explicit stream_page(const call& c) : most_bytes_{c.page_bytes()} {}
+  explicit stream_page(std::size_t most_bytes) : most_bytes_{most_bytes} {}
 
   /// Returns the bytes of an entry in a reply. Without an entry, they suffice for its id alone.
   [[nodiscard]] static std::size_t bytes_of(const std::optional<kv::stream_value::entry>& entry);

@@ -115,6 +115,14 @@ std::size_t bytes_of_heading(std::string_view key) {
   return reply_writer::bulk_bytes(key.size()) + bytes_of_arrays;
 }
 
+/// Returns whether the reply must have all entries, or be an error. Only a caller with COUNT or BLOCK asks again.
+/// A reply on which no state depends needs no feature level for that.
+bool needs_all(const call& c, const stream_read& wanted) {
+  const bool is_replicated = wanted.has_group || c.all.context().is_reply_replicated;
+  return wanted.count == stream_read{}.count && !wanted.wait
+      && (c.has_level(feature::whole_stream_reads) || !is_replicated);
+}
+
 /// The places of the entries that a read returns of one stream.
 struct entry_range {
   std::uint64_t begin = 0;
@@ -156,6 +164,9 @@ struct given {
   bool is_told = false;
 };
 
+/// A delivery takes this much memory in a stream, and about as much in a map.
+constexpr std::uint64_t delivery_bytes = 84;
+
 void reply_new(call& c, const stream_read& wanted, const stream_value& stream, entry_range range, given& to) {
   auto& group = to.group;
   reply_entry_range(c, stream, range, [&](stream_id id) {
@@ -187,6 +198,7 @@ void reply_held(call& c, const stream_read& wanted, const stream_value& stream, 
   if (const auto first = kv::id_after(after)) {
     if (const auto consumer = stream.find_consumer(to.group.number, wanted.consumer))
       stream.walk_held(to.group.number, consumer->number, *first, [&](const stream_value::delivery& each) {
+        c.require_scratch(2 * delivery_bytes);
         held.emplace_hint(held.end(), each.id, each);
         return held.size() < wanted.count;
       });
@@ -244,7 +256,7 @@ bool collect(call& c, const stream_read& wanted, bool has_waited) {
   const bool is_7_2 = c.has_level(feature::redis_7_2);
   std::uint64_t count = 0;
   std::map<std::string_view, given> all_given;
-  stream_page page{c};
+  stream_page page{needs_all(c, wanted) ? reply_writer::no_limit : c.page_bytes()};
   for (const auto& each : wanted.sources)
     if (wanted.has_group && !each.is_new)
       reserve_first_held(c, wanted, each, page);
@@ -265,6 +277,8 @@ bool collect(call& c, const stream_read& wanted, bool has_waited) {
     const auto range = is_history ? entry_range{} : entries_after(*stream, each.key, after, wanted.count, page);
     if (!range)
       continue;
+    if (each.is_new && !wanted.acknowledges && !has_waited)
+      c.require_scratch(delivery_bytes * range->count);
     ++count;
     if (!c.reply.resp3())
       c.reply.array(2);
@@ -279,7 +293,6 @@ bool collect(call& c, const stream_read& wanted, bool has_waited) {
       to->is_told = true;
   }
   if (count > 0 && !has_waited) { // A client that has waited gets what later writes have added, and those had room.
-    constexpr std::uint64_t delivery_bytes = 84;
     std::uint64_t deliveries = 0;
     for (const auto& [key, each] : all_given)
       deliveries += each.deliveries.size();

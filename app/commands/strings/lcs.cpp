@@ -129,6 +129,7 @@ void lcs(call& c) {
   if ((first.size() + 1) * (second.size() + 1) > (std::uint64_t{512} << 20) / 4)
     call::refuse("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
 
+  c.require_scratch(first.size() * (1 + (says_length ? 0 : (second.size() + 63) / 64 * 8)));
   const length_table table{first, second, !says_length};
   if (says_length)
     return c.reply.integer(table.length());

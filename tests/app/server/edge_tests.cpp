@@ -230,16 +230,12 @@ TEST_CASE("A script whose guard has failed is logged") {
     void note(const action::log& line) override { logged += line.text; }
     std::string logged;
   } node;
-  const auto client = node.client_comes();
-  node.says(client, "INCR n\r\n");
-  node.turn_ends();
-  const std::string error =
-      "-TRYAGAIN the script met another state than the replicas have; nothing was done; please report this bug\r\n";
-  auto answers = std::make_shared<answer_list>();
-  answers->add(error);
-  node.step(submission_answered{node.batches.rbegin()->first, 0, answers});
-  CHECK(node.hears(client) == error);
-  CHECK(node.logged.starts_with("event=script_guard_failed times=1"));
+  commands::store_statistics found;
+  found.skipped_scripts = 2;
+  node.step(found);
+  node.step(found);
+  CHECK(node.logged.starts_with("event=script_guard_failed times=2"));
+  CHECK(node.core.node().skipped_scripts == 4);
 }
 
 } // namespace troupe::resp::edge_tests

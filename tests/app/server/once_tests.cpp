@@ -34,6 +34,21 @@ TEST_CASE("ONCE: a command waits for feature level 2, and then runs") {
   CHECK(house.asks(client, "") == ":1\r\n");
 }
 
+TEST_IN_BOTH_MODES("ONCE: ZSCAN is refused below feature level 6, also in a transaction") {
+  fake_gateway house{{}, 5};
+  const auto client = house.client_comes();
+  const std::string refusal = "-ERR TROUPE.ONCE cannot wrap ZSCAN below feature level 6";
+  CHECK(house.asks(client, once(1, "ZSCAN z 0\r\n")).starts_with(refusal));
+  CHECK(house.asks(client, "MULTI\r\nZADD z 1 a\r\nZSCAN z 0\r\n") == "+OK\r\n+QUEUED\r\n+QUEUED\r\n");
+  CHECK(house.asks(client, once(1, "EXEC\r\n")).find("cannot wrap ZSCAN") != std::string::npos);
+  CHECK(house.asks(client, "ZCARD z\r\n") == ":0\r\n");
+  CHECK(house.asks(client, once(1, "HSCAN z 0\r\n")).starts_with("*2"));
+  house.core.node().promised = 6; // After a restart, the node may only lag behind the level.
+  CHECK(house.asks(client, once(2, "ZSCAN z 0\r\n")).empty());
+  house.step(event::level_decided{client, {true}});
+  CHECK(house.asks(client, "").starts_with("*2"));
+}
+
 TEST_CASE("ONCE: a retry on another connection gets the same reply, and an id may be hexadecimal") {
   once_node node;
   CHECK(node.ask(once(1, "INCR n")) == ":1\r\n");

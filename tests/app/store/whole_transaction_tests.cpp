@@ -121,6 +121,32 @@ TEST_CASE("A limit splits a transaction of level 4 as release 0.5 did") {
         == "*2\r\n-ERR the reply would exceed the limit of 48 MiB; some of it may have been carried out\r\n:1\r\n");
 }
 
+TEST_CASE("At level 5, a stream's read without COUNT is cut only if the state depends on that") {
+  two_replicas two;
+  two.level = 5;
+  for (int i = 0; i < 49; ++i)
+    two.write({"xadd", "s", "*", "f", std::string(one_mib, 'x')});
+  two.write({"xgroup", "create", "s", "g", "0"});
+  CHECK(two.write({"xread", "streams", "s", "0"}).starts_with("-ERR the reply would exceed"));
+  const std::string cut = "*1\r\n*2\r\n$1\r\ns\r\n*47\r\n";
+  std::string once;
+  commands::append_once(once, {"default", "sixteen byte id.", 9000, 1});
+  CHECK(two.apply(once + as_write({"xread", "streams", "s", "0"})).starts_with(cut));
+  CHECK(two.write({"xreadgroup", "group", "g", "c", "streams", "s", ">"}).starts_with(cut));
+}
+
+TEST_CASE("A command that needs too much scratch memory changes nothing, from level 6 on") {
+  newest_replicas two;
+  two.write(with({"rpush", "list"}, {"1"}, 200'000));
+  const line sort{"sort", "list", "limit", "0", "1", "store", "first"};
+  two.apply(commands::memory_entry(0, {.most_growth = 1000, .margin = 1000}));
+  CHECK(two.write(sort).starts_with("-OOM this command needs more than the 8392608 bytes of scratch memory"));
+  CHECK(two.apply(as_transaction({{"del", "list2"}, sort})).starts_with("-EXECABORT"));
+  CHECK(two.write({"exists", "first"}) == ":0\r\n");
+  two.apply(commands::memory_entry(0, {.most_growth = 4 << 20, .margin = 1000}));
+  CHECK(two.write(sort) == ":1\r\n");
+}
+
 TEST_CASE("A node's own memory does not enter the verdict, and its error says that the writes have run") {
   kv::store tight{{{}, false, nullptr, kv::store_listeners::whole, [](shortage) { return std::uint64_t{0}; }}};
   const auto content = as_transaction({{"setrange", "k", "3000000", "x"}, {"get", "k"}, {"keys", "k"}, {"del", "k"}});
