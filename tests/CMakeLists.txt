@@ -84,7 +84,8 @@ if(TARGET troupe_app_cli)
   target_compile_definitions(redis_tests PRIVATE TROUPE_REDIS_COMMANDS="${CMAKE_CURRENT_SOURCE_DIR}/redis")
   # The others share names with these.
   set_source_files_properties(redis/backup_files_tests.cpp redis/server_replies_tests.cpp redis/three_nodes.cpp
-                              redis/scripts_tests.cpp redis/memory_limit_tests.cpp
+                              redis/scripts_tests.cpp redis/memory_limit_tests.cpp redis/equal_replicas_tests.cpp
+                              redis/heap_peak.cpp
                               PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endif()
 if(TARGET troupe_app_cli)

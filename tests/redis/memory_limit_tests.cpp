@@ -4,7 +4,7 @@
 #include "app/store/store.hpp"
 #include "app/store/transaction.hpp"
 #include "tests/process/limited_cluster.hpp"
-#include "tests/redis/forms.hpp"
+#include "tests/redis/any_commands.hpp"
 
 #include <future>
 #include <set>
@@ -14,27 +14,6 @@ namespace troupe::testing::memory_limit_tests {
 namespace {
 
 using line = std::vector<std::string>;
-
-struct any_commands {
-  line draw() {
-    if (drawn++ % 200 == 0) {
-      file = std::max<std::size_t>(random.below(6), 3) - 3;
-      part = random.below(files.at(file).parts());
-    }
-    return files.at(file).draw(random, part);
-  }
-
-  dice random;
-  std::vector<forms> files{forms{TROUPE_REDIS_COMMANDS "/random.forms"}, forms{TROUPE_REDIS_COMMANDS "/redis_8.forms"},
-                           forms{TROUPE_REDIS_COMMANDS "/valkey_9.forms"}};
-  std::size_t file = 0;
-  std::size_t part = 0;
-  std::size_t drawn = 0;
-};
-
-const commands::command* store_row_of(const line& words) {
-  return commands::store_commands().find(std::vector<std::string_view>{words.begin(), words.end()});
-}
 
 struct limited_store {
   std::string apply(const std::string& content) {

@@ -185,6 +185,19 @@ std::string few(dice& random) {
   return random.below(20) == 0 ? integer(random) : number(random, 0, random.below(4) == 0 ? 210 : 5);
 }
 
+std::string script(dice& random) {
+  static constexpr std::string_view known[] = {"return 1", "return redis.call('type', KEYS[1])",
+                                               "redis.call('del', KEYS[1]) return math.random(1000)"};
+  return any_of(known, random);
+}
+
+/// Each library has one function of its own name.
+std::string library_code(dice& random) {
+  const auto name = "lib" + number(random, 1, 2);
+  return "#!lua name=" + name + "\nredis.register_function('" + name
+      + "', function(keys) return redis.call('persist', keys[1]) end)";
+}
+
 using kind = std::string (*)(dice&);
 const std::map<std::string_view, kind>& kinds() {
   static const std::map<std::string_view, kind> all{
@@ -238,6 +251,10 @@ const std::map<std::string_view, kind>& kinds() {
        }},
       {"place", place_name},
       {"length", [](dice& random) { return random.below(8) == 0 ? real(random) : number(random, 0, 9000); }},
+      {"script", script},
+      {"digest", [](dice&) { return std::string{"e0e1f9fabfc9d4800c877a703b823ac0578ff8db"}; }}, // Of `return 1`.
+      {"library", [](dice& random) { return "lib" + number(random, 1, 2); }},
+      {"code", library_code},
       {"dump", [](dice& random) { return "DUMP:" + key_of('?', random); }},
   };
   return all;
