@@ -214,22 +214,26 @@ class Causes(Case):
         self.assertEqual(first_refusal(node, "large", LARGE * 3), busy("the disk of node 1 has no free inodes"))
         node.wait_for_line("cause=no_inodes")
 
-    def test_resource_limits_are_named_and_pass(self):
-        rows = [(resource.RLIMIT_NOFILE, 3, "no_descriptors", "is out of reach for lack of file descriptors"),
-                (resource.RLIMIT_FSIZE, 100_000, "file_too_large", "refuses a file above the size limit")]
+    def check_resource_limit(self, nodes, which, most, cause, words):
+        await_writes(nodes[0])
+        before = resource.prlimit(nodes[0].child.pid, which)
+        for each in nodes:
+            resource.prlimit(each.child.pid, which, (most, before[1]))
+        wait_for(lambda: words in (refusal(nodes[0], "large", LARGE) or ""), "the cause")
+        line = "event=resource_limit commands=refused cause=" + cause
+        wait_for(lambda: any(line in each.output() for each in nodes), line)
+        for each in nodes:
+            resource.prlimit(each.child.pid, which, before)
+        for each in nodes:
+            await_writes(each)
+            self.assertNotIn("=disk_full", each.output())
+
+    def test_resource_limits_of_all_nodes_are_named_and_pass(self):
         for shape in (), ("--sharded",):
-            node, = self.cluster(1, "--client-deadline", "3s", *MANY_SNAPSHOTS, *shape, level=NEWEST_LEVEL)
-            await_writes(node)
-            for which, most, cause, words in rows:
-                with self.subTest(cause, shape=shape):
-                    before = resource.prlimit(node.child.pid, which)
-                    resource.prlimit(node.child.pid, which, (most, before[1]))
-                    wait_for(lambda: refusal(node, "large", LARGE) == busy("the disk of node 1 " + words), "the cause")
-                    node.wait_for_line("event=resource_limit commands=refused cause=" + cause)
-                    resource.prlimit(node.child.pid, which, before)
-                    await_writes(node)
-            self.assertNotIn("event=disk_full", node.output())
-            node.kill()
+            with self.subTest(shape):
+                nodes = self.cluster(3, "--client-deadline", "3s", *MANY_SNAPSHOTS, *shape, level=NEWEST_LEVEL)
+                self.check_resource_limit(nodes, resource.RLIMIT_NOFILE, 3, "no_descriptors", "file descriptors")
+                self.check_resource_limit(nodes, resource.RLIMIT_FSIZE, 500_000, "file_too_large", "size limit")
 
     def test_shards_name_the_disk_with_or_without_a_leader(self):
         nodes = self.cluster_with_shim(3, "--sharded")

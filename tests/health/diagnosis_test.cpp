@@ -175,6 +175,21 @@ TEST_CASE("Syncs of long ago make no disk slow") {
   CHECK(three.problems(1).empty());
 }
 
+TEST_CASE("The leader logs a follower's resource limit as such, although the cause arrives later") {
+  virtual_cluster three;
+  three.run(2s);
+  three.at(1).full_disks = {peer_id{2}};
+  three.run(1s);
+  three.at(2).full_disks = {peer_id{2}};
+  three.at(2).full_disk_cause = disk_fault::no_descriptors;
+  three.run(2s);
+  three.at(1).full_disks = three.at(2).full_disks = {};
+  three.run(2s);
+  CHECK(three.nodes[1].log
+        == lines{"event=follower_resource_limit node=2 cause=no_descriptors",
+                 "event=follower_resource_limit_passed node=2"});
+}
+
 TEST_CASE("A write that waits for room is no hanging disk, and only disks that stop writes are the cause of BUSY") {
   virtual_cluster three;
   three.at(2).sync_pending_for = 9s;

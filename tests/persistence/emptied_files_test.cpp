@@ -94,8 +94,8 @@ TEST_CASE_FIXTURE(running_log, "emptied files: a snapshot counts as deleted") {
 
 TEST_CASE_FIXTURE(running_log, "emptied files: the spare still makes a whole segment") {
   std::filesystem::resize_file(place / "log/spare", 0);
-  append(12'000);
-  append(10);
+  append(9000);
+  append(3000);
   CHECK(std::filesystem::file_size(segment(3)) == segment_bytes);
   CHECK(missing() == "");
 }
