@@ -1,9 +1,9 @@
 /// \file
 /// Finds out at compile time whether a message reaches the handler of its own type, or another by a conversion.
 ///
-/// C++ does not reveal which overload a call selects, so there are two ways to ask. `stand_in` suits any state without
-/// a template `handle`; a template would be compiled for the stand-in. The rivals suit any state that is not final.
-/// A final state with a template `handle` is not checked.
+/// C++ does not reveal which overload a call selects, so a `stand_in` for the message tries each form of the call.
+/// A generic handler with a deduced reply type may not compile for it. Where a template may exist, the message is
+/// therefore first tried in braces, from which nothing is deduced. In doubt, the program is accepted.
 #pragma once
 
 #include "troupe/state_version.hpp"
@@ -14,7 +14,68 @@
 
 namespace troupe::typed_parts {
 
-// -- states without a template `handle` ------------------------------------------------------------------------------
+// -- trial calls -----------------------------------------------------------------------------------------------------
+
+struct no_handler {};
+
+/// An argument that converts to `Argument` and to no other type.
+template <class Argument>
+class stand_in {
+  // The conversions are private, so that the constructor of an optional or a variant cannot use them.
+  template <class To>
+  requires std::is_same_v<std::remove_const_t<To>, Argument>
+  operator To() const volatile;
+  template <class To>
+  requires std::is_same_v<To&, Argument> && std::negation_v<std::is_const<To>>
+  operator To&() const volatile;
+  template <class To>
+  requires std::is_same_v<const To&, Argument>
+  operator const To&() const volatile;
+
+  // Neither `auto&` nor `const auto&` binds to a volatile rvalue.
+  template <class Self, class... Context, class Itself = volatile stand_in>
+  static auto call(int) -> decltype(std::declval<Self>().handle(std::declval<Itself>(), std::declval<Context>()...));
+  template <class...>
+  static no_handler call(long);
+
+  template <class Self, class... Context, template <class...> class Template, class... Types,
+            class Itself = volatile stand_in>
+  static auto call_template(Template<Types...>*)
+      -> decltype(std::declval<Self>().template handle<Types...>(std::declval<Itself>(), std::declval<Context>()...));
+  template <class...>
+  static no_handler call_template(const void*);
+
+public:
+  stand_in(const stand_in&) = delete; // So `std::any` does not take it.
+
+  template <class Self, class... Context>
+  struct reply {
+    using type = decltype(call<Self, Context...>(0));
+  };
+
+  /// Whether `Argument` is a `put<T>`, say, and `handle<T>` takes it.
+  template <class Self, class... Context>
+  static constexpr bool fits_template =
+      !std::is_same_v<no_handler,
+                      decltype(call_template<Self, Context...>(std::declval<std::remove_cvref_t<Argument>*>()))>;
+};
+
+template <class Self, class Argument, class... Context>
+using stand_in_reply = typename stand_in<Argument>::template reply<Self, Context...>::type;
+
+template <class Self, class Argument, class... Context>
+auto call_in_braces(int)
+    -> decltype(std::declval<Self>().handle({std::declval<Argument>()}, std::declval<Context>()...));
+template <class...>
+no_handler call_in_braces(long);
+
+template <class... Call>
+using braced_reply = decltype(call_in_braces<Call...>(0));
+
+template <class... Call>
+concept fits_in_braces = !std::is_same_v<braced_reply<Call...>, no_handler>;
+
+// -- whether a stand-in is needed, or harmless -----------------------------------------------------------------------
 
 template <class First, class Reply, class Owner>
 void deduce_handler(Reply (Owner::*)(First));
@@ -44,133 +105,115 @@ inline constexpr bool has_no_template<State, tags<Tags...>> = (... || deducible_
     || (... || deducible_handler<State, const typename Tags::type&>)
     || (... || deducible_handler<State, typename Tags::type&&>);
 
-/// An argument that converts to `Argument` and to no other type.
-template <class Argument>
-class stand_in {
-  // The conversions are private, so that the constructor of an optional or a variant cannot use them.
-  template <class To>
-  requires std::is_same_v<std::remove_const_t<To>, Argument>
-  operator To() const;
-  template <class To>
-  requires std::is_same_v<To&, Argument> && std::negation_v<std::is_const<To>>
-  operator To&() const;
-  template <class To>
-  requires std::is_same_v<const To&, Argument>
-  operator const To&() const;
-
-  template <class Self, class... Context, class Itself = stand_in>
-  static auto test(int)
-      -> decltype(void(std::declval<Self>().handle(std::declval<Itself>(), std::declval<Context>()...)),
-                  std::true_type{});
-  template <class...>
-  static std::false_type test(long);
-
-public:
-  stand_in(const stand_in&) = delete; // So `std::any` does not take it.
-
-  template <class Self, class... Context>
-  static constexpr bool is_accepted = decltype(test<Self, Context...>(0))::value;
-};
-
-/// Returns whether a `stand_in` gives a true answer. It may not if a parameter's constructor takes every type.
-template <class State>
-constexpr bool suits_stand_ins() {
-  using stranger = stand_in<void>;
-  if constexpr (!has_no_template<State>)
-    return false;
-  else if constexpr (stranger::is_accepted<State&> || stranger::is_accepted<State&, handler_context<State>&>)
-    return std::is_final_v<State>; // There is no other way.
-  else
-    return true;
+template <class Message, class... Tags>
+constexpr bool converts_to_other_tag(const tags<Tags...>* /*list*/) {
+  return (...
+          || (!std::is_same_v<Message, typename Tags::type> && std::is_convertible_v<Message, typename Tags::type>));
 }
 
-// -- other states ----------------------------------------------------------------------------------------------------
+// The formatter cannot parse `||` between concepts.
+// clang-format off
+template <class State, class Message, class... Context>
+concept fits_form = fits_in_braces<State&, Message, Context...> || fits_in_braces<State&, Message&, Context...>
+    || stand_in<Message>::template fits_template<State&, Context...>;
 
-struct rival_won {};
+template <class Reply, class... Call>
+concept has_other_reply = fits_in_braces<Call...> && !std::is_same_v<braced_reply<Call...>, Reply>;
 
-/// Adds a handler that beats each one that needs a conversion of the message, and no other.
-template <class State>
-struct with_generic_rival : State {
-  using State::handle; // If this is an error, give the private `handle` another name.
-  template <int = 0, class... Arguments>
-  static rival_won handle(Arguments...);
-};
-
-/// Does the same for a `Message` in braces, which no template can deduce.
-template <class State, class Message>
-struct with_typed_rival : State {
-  using State::handle;
-  template <int = 0, class... Context>
-  static rival_won handle(std::type_identity_t<Message>, Context...);
-};
-
-/// `Derived` with the qualifiers of `Self`.
-template <class Self, class Derived>
-using qualified_like = std::conditional_t<std::is_const_v<std::remove_reference_t<Self>>, const Derived&,
-                                          std::conditional_t<std::is_lvalue_reference_v<Self>, Derived&, Derived&&>>;
+/// Returns whether there is a sign that another form of this call reaches another handler.
+template <class Self, class Message, class... Context>
+constexpr bool has_second_handler() {
+  using state = std::remove_cvref_t<Self>;
+  using context = handler_context<state>&;
+  using reply = braced_reply<Self, Message, Context...>;
+  if constexpr (std::is_same_v<Self, const state&>
+                && (converts_to_other_tag<Message>(static_cast<logged_tags<state>*>(nullptr))
+                    || stand_in<Message>::template fits_template<state&, Context...>))
+    return true;
+  else if constexpr (sizeof...(Context) == 0)
+    return fits_form<state, Message, context> || has_other_reply<reply, state&, Message>
+        || has_other_reply<reply, state&, Message&>;
+  else
+    return fits_form<state, Message> || has_other_reply<reply, state&, Message, context>
+        || has_other_reply<reply, state&, Message&, context>;
+}
 
 // -- the questions ---------------------------------------------------------------------------------------------------
 
-/// Returns whether a handler that names the type of `Argument` takes this call.
+template <class Self, class Reply, class... Parameters>
+using member_of =
+    std::conditional_t<std::is_const_v<std::remove_reference_t<Self>>, Reply(Parameters...) const, Reply(Parameters...)>
+        std::remove_cvref_t<Self>::*;
+
+template <class Self, class Reply, class... Parameters>
+concept has_signature = requires(member_of<Self, Reply, Parameters...> member) {
+  member = &std::remove_cvref_t<Self>::handle;
+};
+
+/// Whether a handler has just these parameters, or a template can have them.
+template <class Self, class Reply, class Message, class... Context>
+concept takes_copy_or_reference =
+    has_signature<Self, Reply, const Message&, Context...> || has_signature<Self, Reply, Message, Context...>;
+
+/// A handler that takes anything also takes `stand_in<void>`. Beside it, an exact one may make the call ambiguous.
 template <class Self, class Argument, class... Context>
-constexpr bool has_exact_form() {
-  using state = std::remove_cvref_t<Self>;
-  if constexpr (suits_stand_ins<state>()) {
-    // Beside a handler that takes anything, an exact one makes the call ambiguous.
-    constexpr bool takes_anything = stand_in<void>::is_accepted<Self, Context...>;
-    return takes_anything != stand_in<Argument>::template is_accepted<Self, Context...>;
-  } else if constexpr (std::is_final_v<state>) {
-    return false;
-  } else {
-    using rival = qualified_like<Self, with_typed_rival<state, std::remove_cvref_t<Argument>>>;
-    return !requires(rival state, Argument message, Context... with) {
-      { std::forward<rival>(state).handle({std::forward<Argument>(message)}, with...) } -> std::same_as<rival_won>;
-    };
-  }
-}
+concept notices_stand_in =
+    !std::is_same_v<stand_in_reply<Self, Argument, Context...>, stand_in_reply<Self, void, Context...>>;
 
-template <class Self, class Message>
-constexpr bool has_exact_forms() {
-  using context = handler_context<std::remove_cvref_t<Self>>&;
-  return has_exact_form<Self, Message>() || has_exact_form<Self, Message, context>() || has_exact_form<Self, Message&>()
-      || has_exact_form<Self, Message&, context>();
-}
+/// Whether a handler that names the type of `Argument` takes this call.
+template <class Self, class Argument, class... Context>
+concept has_exact_form =
+    (has_no_template<std::remove_cvref_t<Self>>
+     && (notices_stand_in<Self, Argument, Context...>
+         || takes_copy_or_reference<Self, stand_in_reply<Self, Argument, Context...>, Argument, Context...>))
+    || (fits_in_braces<Self, Argument, Context...> && notices_stand_in<Self, Argument, Context...>)
+    || stand_in<Argument>::template fits_template<Self, Context...>;
 
-/// Returns whether `State` has a handler that names `Message`. That includes forms which the library cannot call.
+template <class Self, class Message, class Context = handler_context<std::remove_cvref_t<Self>>&>
+concept has_exact_forms = has_exact_form<Self, Message> || has_exact_form<Self, Message, Context>
+    || has_exact_form<Self, Message&> || has_exact_form<Self, Message&, Context>;
+
+/// Whether `State` has a handler that names `Message`. That includes forms which the library cannot call.
 template <class State, class Message>
-constexpr bool has_own_handler() {
-  return has_exact_forms<State&, Message>() || has_exact_forms<const State&, Message>()
-      || has_exact_forms<State&&, Message>();
-}
+concept has_own_handler =
+    has_exact_forms<State&, Message> || has_exact_forms<const State&, Message> || has_exact_forms<State&&, Message>;
 
-/// Returns whether this call, which must compile, converts the message to another type.
 template <class Self, class Message, class... Context>
-constexpr bool converts_message() {
-  using state = std::remove_cvref_t<Self>;
-  if constexpr (suits_stand_ins<state>()) {
-    return !has_exact_form<Self, Message, Context...>() && !has_exact_form<Self, const Message&, Context...>();
-  } else if constexpr (std::is_final_v<state>) {
-    return false;
-  } else {
-    using rival = qualified_like<Self, with_generic_rival<state>>;
-    return requires {
-      { std::declval<rival>().handle(std::declval<Message>(), std::declval<Context>()...) } -> std::same_as<rival_won>;
-    };
-  }
-}
+using real_reply = decltype(std::declval<Self>().handle(std::declval<Message>(), std::declval<Context>()...));
+
+/// Whether `handle(auto&&)` takes this call.
+template <class Self, class Message, class... Context>
+concept forwards_message =
+    requires(member_of<Self, real_reply<Self, Message, Context...>, Message&&, Context...> member) {
+  member = &std::remove_cvref_t<Self>::template handle<Message>;
+};
+
+template <class Self, class Message, class... Context>
+concept takes_as_it_is = forwards_message<Self, Message, Context...>
+    || has_exact_form<Self, Message, Context...> || has_exact_form<Self, const Message&, Context...>;
+
+/// Whether a template takes the message of this call as it is.
+template <class Self, class Message, class... Context>
+concept has_generic_form = requires {
+  std::declval<Self>().template handle<Message>(std::declval<Message>(), std::declval<Context>()...);
+} || takes_copy_or_reference<Self, real_reply<Self, Message, Context...>, Message, Context...>;
+// clang-format on
 
 template <class State>
 concept has_overloads = !requires {
   &State::handle;
 };
 
-/// Returns whether this call runs the handler of another type, although `Message` has its own.
+/// Returns whether this call, which must compile, runs the handler of another type, although `Message` has its own.
 template <class Self, class Message, class... Context>
 constexpr bool misses_own_handler() {
   using state = std::remove_cvref_t<Self>;
+  // The order matters: a later question could compile a generic handler for a type that it was not written for.
   if constexpr (has_overloads<state>)
-    if constexpr (converts_message<Self, Message, Context...>())
-      return has_own_handler<state, Message>();
+    if constexpr (has_no_template<state> || has_second_handler<Self, Message, Context...>())
+      if constexpr (!takes_as_it_is<Self, Message, Context...>)
+        if constexpr (has_own_handler<state, Message>)
+          return !has_generic_form<Self, Message, Context...>;
   return false;
 }
 

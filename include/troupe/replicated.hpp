@@ -122,7 +122,7 @@ constexpr void check_first_match() {
   if constexpr (!caf_matches<Message, First>())
     check_first_match<State, Message, Rest...>();
   else if constexpr (!std::is_same_v<Message, First> && has_overloads<State>)
-    static_assert(!has_own_handler<State, Message>() || !has_own_handler<State, First>(),
+    static_assert(!has_own_handler<State, Message> || !has_own_handler<State, First>,
                   "troupe: CAF takes the Message above for the type First, whose handler would run. List an atom "
                   "before `atom_value` in `messages`, and wrap a number in a struct");
 }
