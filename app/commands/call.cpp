@@ -140,9 +140,9 @@ void call::check_scratch() const {
   if (scratch_bytes_ <= context.most_scratch_bytes)
     return;
   context.lacks_room = context.is_refused = true;
-  refuse("OOM this command needs more than the " + std::to_string(context.most_scratch_bytes)
-         + " bytes of scratch memory that are left; nothing was done; work on fewer elements at a time, or free some "
-           "memory");
+  // A cache evicts for the room that the error names. The command may need more, so each try asks for twice as much.
+  refuse(cannot_fit(all, std::max(scratch_bytes_ / 2, context.most_scratch_bytes))
+         + "; it builds its result in scratch memory, so work on fewer elements at a time");
 }
 
 void call::spend_on(const kv::record& whole) const {

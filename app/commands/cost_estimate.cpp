@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdlib>
 #include <set>
 #include <string>
 #include <string_view>
@@ -42,9 +43,10 @@ constexpr std::pair<cost_class, std::string_view> commands_by_cost[] = {
     {cost_class::publishes, " publish spublish "}};
 
 /// Those of the commands above that call `call::require_scratch`, for at most twice the weight of their keys.
+/// `most_scratch_of` has a closer bound for LREM and SPOP, so that deletions need no trial.
 constexpr std::string_view commands_with_scratch =
-    " sdiff sdiffstore sinter sinterstore sunion sunionstore spop srandmember zdiff zdiffstore zinter zintercard"
-    " zinterstore zunion zunionstore zrangestore zrandmember geosearch hrandfield lpos lrem xautoclaim xreadgroup ";
+    " sdiff sdiffstore sinter sinterstore sunion sunionstore srandmember zdiff zdiffstore zinter zintercard"
+    " zinterstore zunion zunionstore zrangestore zrandmember geosearch hrandfield lpos xautoclaim xreadgroup ";
 
 bool is_listed(const command& row, std::string_view names) {
   return names.find(std::string{" "}.append(row.name).append(" ")) != std::string_view::npos;
@@ -86,6 +88,17 @@ std::uint64_t own_reply_bytes(const planned_command& one) {
   constexpr std::uint64_t bytes_of_status = 5;
   return one.row->is_write() ? weight_of_element + bytes_of_status * one.arguments.size()
                              : weight_of_element * one.arguments.size();
+}
+
+/// Returns the most scratch memory that a command needs for keys of this weight.
+std::uint64_t most_scratch_of(const planned_command& one, std::uint64_t weight) {
+  const bool is_lrem = one.row->name == "lrem";
+  if (!is_lrem && one.row->name != "spop")
+    return is_listed(*one.row, commands_with_scratch) ? 2 * weight : 0;
+  const auto elements = static_cast<std::int64_t>(weight / weight_of_element);
+  const auto count = one.arguments.size() > 2 ? strict_integer(one.arguments[2]).value_or(0) : 1;
+  const auto removed = count == 0 ? elements : std::abs(std::clamp(count, -elements, elements));
+  return static_cast<std::uint64_t>(removed) * (is_lrem ? 16 : 40);
 }
 
 /// Returns the length that SETRANGE, SETBIT or BITFIELD may need of its string.
@@ -210,7 +223,8 @@ private:
       reply_bytes_ += given + weight * (cost == cost_class::repeats ? one.arguments.size() : 1);
     if (one.row->group != "string") // SINTER looks each member up in each key.
       add_work(one, 2 * keys * weight, keys <= few_keys);
-    if (2 * weight > all_.shared().context.most_scratch_bytes && is_listed(*one.row, commands_with_scratch))
+    if (const auto most = all_.shared().context.most_scratch_bytes;
+        2 * weight > most && most_scratch_of(one, weight) > most)
       is_in_doubt_ = true;
     const bool moves_values = one.row->key_specs().size() > 1 || one.row->name == "move";
     add_to_keys(one, given + (moves_values ? weight : 0));

@@ -18,10 +18,10 @@ namespace troupe::embedding::shortage_test {
 
 namespace {
 
-/// Takes all descriptors of the process but `left`.
+/// Takes all descriptors of the process but `left`. With 0, those that other threads close later are of no use either.
 class descriptor_shortage {
 public:
-  explicit descriptor_shortage(std::size_t left = 0) {
+  explicit descriptor_shortage(std::size_t left = 0) : limit_{RLIMIT_NOFILE, left == 0 ? 3U : 256U} {
     for (int one = 0; (one = ::open("/dev/null", O_RDONLY | O_CLOEXEC)) >= 0;)
       taken_.push_back(one);
     give_back(left);
@@ -38,7 +38,7 @@ private:
     }
   }
 
-  testing::resource_limit limit_{RLIMIT_NOFILE, 256};
+  testing::resource_limit limit_;
   std::vector<int> taken_;
 };
 

@@ -12,6 +12,7 @@
 #include "tests/redis/heap_peak.hpp"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string>
 #include <vector>
@@ -23,6 +24,13 @@ enum class wrapping : std::uint8_t { none, transaction, once, once_transaction, 
 /// `replying` runs without a pause, and `other` restarts from a snapshot before each entry.
 class checked_replicas {
 public:
+  /// A shard's store takes its growth from its group's account.
+  explicit checked_replicas(bool is_shard = false)
+      : two{.level = highest_feature_level,
+            .replying = kv::store{listeners(is_shard)},
+            .other = kv::store{listeners(is_shard)}},
+        is_shard_{is_shard} {}
+
   /// Sends the commands as one entry, and returns its reply. Only a transaction has several.
   std::string send(const std::vector<line>& lines, wrapping how) {
     sent_ = &lines;
@@ -38,30 +46,50 @@ public:
       commands::append_request(request, "default");
       request += entry;
       const command next{log_index{two.index + 1}, term_number{1}, two.time, 0, request, two.level};
-      entry = two.replying.fork()->evaluate(next, {std::chrono::seconds{10}, kv::max_answer_bytes}).content;
+      const auto fork = two.replying.fork();
+      auto account = account_of(two.replying);
+      if (is_shard_)
+        dynamic_cast<kv::store&>(*fork).use_account(account);
+      entry = fork->evaluate(next, {std::chrono::seconds{10}, kv::max_answer_bytes}).content;
     }
     return apply(entry, has_any(lines, commands::local_reply));
   }
 
-  /// Lets the data grow by `budget` bytes, and one entry by `margin` more.
-  void limit(std::int64_t budget, std::int64_t margin) {
-    const auto growth = two.replying.state().account.growth;
-    two.apply(commands::memory_entry(0, {.most_growth = growth + budget, .margin = margin}));
+  /// Lets the data grow by `budget` bytes, and one entry by `margin` more. A cache evicts beyond that.
+  void limit(std::int64_t budget, std::int64_t margin, bool is_cache = false) {
+    memory_limits limits{.most_growth = account_of(two.replying).growth + budget, .margin = margin};
+    if (is_cache) {
+      limits.policy = static_cast<std::uint64_t>(kv::eviction_policy::allkeys_lru);
+      limits.reserve = limits.overdraft = margin;
+    }
+    ++two.index;
+    for (auto* each : {&two.replying, &two.other})
+      apply_to(*each, commands::memory_entry(0, limits), false);
   }
 
   void restart() { two.other.load(*two.other.save()); }
 
-  two_replicas two{.level = highest_feature_level, .replying = kv::store{listeners()}, .other = kv::store{listeners()}};
+  two_replicas two;
   bool restarts = true;
   std::uint64_t largest_string_bytes = 0; ///< A trial may copy one string, and BITOP builds one.
   std::string fault{};                    ///< The first one, with its commands; empty if there is none.
 
 private:
   /// A read that only one replica runs is bounded by the node's own memory, of which little is left.
-  static kv::store_listeners listeners() {
+  static kv::store_listeners listeners(bool is_shard) {
     return {.notify = {},
             .scripts = scripts::make_lua_engine(resp::all_commands(), {.clock = [] { return instant{}; }}),
+            .role = is_shard ? kv::store_listeners::shard : kv::store_listeners::whole,
             .memory_before = [](shortage) { return commands::most_scratch_bytes(0); }};
+  }
+
+  memory_account& account_of(kv::store& store) {
+    return is_shard_ ? group_accounts_.at(&store == &two.other ? 1 : 0) : store.state().account;
+  }
+
+  std::string apply_to(kv::store& store, const std::string& entry, bool is_awaited) {
+    store.use_account(account_of(store));
+    return two.apply_to(store, entry, is_awaited);
   }
 
   static bool has_any(const std::vector<line>& lines, commands::command_flags flags) {
@@ -94,12 +122,12 @@ private:
 
   /// Every fourth entry is of a client of `replying` alone, so `other` skips its reads.
   std::string apply(const std::string& entry, bool has_local_reply) {
-    const auto& account = two.replying.state().account;
+    const auto& account = account_of(two.replying);
     const auto room = account.is_set ? std::optional{account.entry_room()} : std::nullopt;
     const bool do_both_reply = ++two.index % 4 != 0;
     std::string reply;
-    const auto peak = std::max(heap_peak_of([&] { reply = two.apply_to(two.replying, entry, true); }),
-                               heap_peak_of([&] { two.dropped = two.apply_to(two.other, entry, do_both_reply); }));
+    const auto peak = std::max(heap_peak_of([&] { reply = apply_to(two.replying, entry, true); }),
+                               heap_peak_of([&] { two.dropped = apply_to(two.other, entry, do_both_reply); }));
     require(has_local_reply || !do_both_reply || reply == two.dropped, "the replies differ");
     require(two.replying.state_hash() == two.other.state_hash(), "the state hashes differ");
     require(two.replying.state().all.live_bytes() == two.other.state().all.live_bytes(), "the live bytes differ");
@@ -158,6 +186,8 @@ private:
     fault.resize(std::min(fault.size(), most_shown));
   }
 
+  bool is_shard_;
+  std::array<memory_account, 2> group_accounts_{};
   const std::vector<line>* sent_ = nullptr;
 };
 

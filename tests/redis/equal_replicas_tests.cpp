@@ -138,7 +138,7 @@ void send_in_every_way(checked_replicas& both, command_source& source, const lin
 std::string play_small_values(std::uint64_t seed, feature_level level) {
   command_source source{seed};
   auto& random = source.random();
-  checked_replicas both;
+  checked_replicas both{seed % 2 == 0};
   both.two.level = feature::whole_transactions;
   for (int left = 12; left > 0; --left)
     for (const auto& each : grow_and_shrink(random))
@@ -151,7 +151,8 @@ std::string play_small_values(std::uint64_t seed, feature_level level) {
         both.send({each}, wrapping::none);
     }
     const bool is_nearly_full = random.below(8) == 0;
-    both.limit(is_nearly_full ? static_cast<std::int64_t>(random.below(2) * random.below(4000)) : 64 * mib, 2000);
+    both.limit(is_nearly_full ? static_cast<std::int64_t>(random.below(2) * random.below(4000)) : 64 * mib, 2000,
+               random.below(2) == 0);
     both.two.time += static_cast<std::int64_t>(random.below(20) == 0 ? 500'000'000 : 100'000);
     for (const auto& each : {of_row, source.draw(), source.draw()})
       send_in_every_way(both, source, each);
@@ -229,7 +230,7 @@ std::vector<large_family> large_families() {
 /// Returns the first fault. Each of `more` commands is sent in one way, and then the large values are restored.
 std::string play_large_values(std::uint64_t seed, feature_level level, const large_family& family, std::size_t more) {
   command_source source{seed};
-  checked_replicas both;
+  checked_replicas both{seed % 2 == 0};
   both.two.level = level;
   family.make(both);
   both.restart();

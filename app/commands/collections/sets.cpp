@@ -130,13 +130,13 @@ void spop(call& c) {
     return;
   }
   const auto count = static_cast<std::uint64_t>(wanted);
+  c.require_scratch(count * sizeof(std::string)); // The limit of the reply bounds their bytes.
   std::vector<std::string> members;
-  for (const auto place : c.draw_different(count, found->size()))
-    c.require_scratch(2 * sizeof(std::string) + members.emplace_back(found->at(place)).size());
+  members.reserve(count);
   if (c.size() > 2)
-    c.reply.set(members.size());
-  for (const auto& member : members)
-    c.reply.bulk(member);
+    c.reply.set(count);
+  for (const auto place : c.draw_different(count, found->size()))
+    c.reply.bulk(members.emplace_back(found->at(place)));
   auto set = c.open<set_value>(c[1]);
   for (const auto& member : members)
     set->erase(set.now(), member);

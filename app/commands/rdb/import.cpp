@@ -187,7 +187,10 @@ void apply_import_step(call& c) {
     const auto writes = imported_commands(c, staged);
     if (!fit_together(c.all, writes))
       call::refuse(out_of_memory);
+    // A refusal in mid-step would end the import. A step that copies much has had its trial.
+    const auto most_scratch = std::exchange(c.all.context().most_scratch_bytes, kv::apply_context::no_bound);
     state.failure = execute_imported(c.all, writes);
+    c.all.context().most_scratch_bytes = most_scratch;
     state.step = step;
     state.position = c[5];
     c.all.shared().notes.set_import(state);

@@ -276,6 +276,24 @@ TEST_CASE("A write beyond room and margin waits for eviction, and its client's n
   }
 }
 
+TEST_CASE("A cache evicts for a command's scratch memory") {
+  evicting_leader one{"allkeys-lru", 100'000};
+  one.core.node().level = highest_feature_level;
+  REQUIRE(one.ask("CONFIG SET maxmemory 40000000") == "+OK\r\n");
+  one.measure();
+  one.fill(3500);
+  std::string push = "RPUSH list";
+  for (int left = 20'000; left > 0; --left)
+    push += " 1";
+  for (int left = 20; left > 0; --left)
+    one.ask(push);
+  one.measure();
+  REQUIRE(one.store.size() == 3501);
+  CHECK(one.await("SORT list LIMIT 0 1 STORE first") == ":1\r\n");
+  CHECK(one.store.size() < 3000);
+  CHECK(one.store.size() > 1500);
+}
+
 namespace {
 
 std::string large_set() {

@@ -140,11 +140,25 @@ TEST_CASE("A command that needs too much scratch memory changes nothing, from le
   two.write(with({"rpush", "list"}, {"1"}, 200'000));
   const line sort{"sort", "list", "limit", "0", "1", "store", "first"};
   two.apply(commands::memory_entry(0, {.most_growth = 1000, .margin = 1000}));
-  CHECK(two.write(sort).starts_with("-OOM this command needs more than the 8392608 bytes of scratch memory"));
+  CHECK(two.write(sort).find("This write needs 8392608 bytes, and at most 2000 fit") != std::string::npos);
   CHECK(two.apply(as_transaction({{"del", "list2"}, sort})).starts_with("-EXECABORT"));
   CHECK(two.write({"exists", "first"}) == ":0\r\n");
   two.apply(commands::memory_entry(0, {.most_growth = 4 << 20, .margin = 1000}));
   CHECK(two.write(sort) == ":1\r\n");
+}
+
+TEST_CASE("A transaction of plain deletions runs in a full store, however much a trial would copy") {
+  newest_replicas two;
+  two.write(with({"rpush", "list"}, {"gone", std::string(200, 'x')}, 50'000));
+  for (int first = 0; first < 50'000; first += 5000) {
+    line add{"sadd", "set"};
+    for (int each = first; each < first + 5000; ++each)
+      add.push_back(std::to_string(each) + std::string(200, 'x'));
+    two.write(add);
+  }
+  two.apply(commands::memory_entry(0, {.most_growth = 0, .margin = 1000}));
+  CHECK(two.apply(as_transaction({{"lrem", "list", "0", "gone"}, {"spop", "set", "20000"}}))
+            .starts_with("*2\r\n:50000\r\n*20000\r\n"));
 }
 
 TEST_CASE("A node's own memory does not enter the verdict, and its error says that the writes have run") {
