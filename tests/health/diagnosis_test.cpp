@@ -234,6 +234,7 @@ TEST_CASE("A report survives the wire without its control characters, and a cut 
   resp::health_report report;
   report.release = "0.3\033[2J";
   report.disk_free_bytes = 77;
+  report.skipped_scripts = 3;
   report.clock_errors = {{peer_id{2}, -5}};
   report.links = {{peer_id{2}, true, false, 3s, 4, 5, "refused", 6}};
   report.followers = {{peer_id{2}, log_index{9}, true, 1s}};
@@ -245,7 +246,8 @@ TEST_CASE("A report survives the wire without its control characters, and a cut 
   const auto end_of_0_5 = bytes.size() - cause_bytes(1);
   for (std::size_t size = 0; size < bytes.size(); ++size)
     CHECK(resp::decode_health_report(bytes.substr(0, size)).has_value()
-          == (size == end_of_0_5 || size == end_of_0_5 - appended_bytes));
+          == (size == bytes.size() - sizeof report.skipped_scripts || size == end_of_0_5
+              || size == end_of_0_5 - appended_bytes));
 }
 
 TEST_CASE("A wait ends when all have applied what any log held, by reports from after its start") {

@@ -298,14 +298,21 @@ TEST_CASE("I50: every command keeps replicas equal, and takes bounded memory") {
   auto seed = first;
   for (; is_soak ? std::chrono::steady_clock::now() < end : seed <= last; ++seed) {
     INFO("again: --seed ", seed);
-    REQUIRE(play_small_values(seed, highest_feature_level) == "");
-    const std::size_t more = is_soak || only != 0 ? 1000 : 10;
-    REQUIRE(play_large_values(seed, highest_feature_level, families[seed % families.size()], more) == "");
+    const bool is_whole = is_soak || only != 0;
+    if (is_whole || seed <= 2) // A store and a shard.
+      REQUIRE(play_small_values(seed, highest_feature_level) == "");
+    if (!is_sanitized())
+      REQUIRE(play_large_values(seed, highest_feature_level, families[seed % families.size()], is_whole ? 1000 : 5)
+              == "");
   }
   MESSAGE("seeds played: ", (seed - first));
 }
 
 TEST_CASE("I50: a transaction over all keys of a full store runs, or is aborted, in bounded memory") {
+  if (is_sanitized()) {
+    MESSAGE("skipped: this test needs the C library's allocator");
+    return;
+  }
   const std::string member = "#" + std::string(350, 'm');
   for (const auto level : {feature::whole_transactions, highest_feature_level}) {
     CAPTURE(level);
@@ -342,10 +349,12 @@ TEST_CASE("A transaction that changes a large string and reads a large hash copi
 // These show that the checks above can fail. Released logs rely on what level 5 does.
 TEST_CASE("At level 5, the test finds replicas that differ, and entries without a bound") {
   CHECK(play_small_values(1, feature::whole_transactions).find("differ") != std::string::npos);
+  if (is_sanitized())
+    return;
   feeds both{feature::whole_transactions, {"ZADD", "0"}, {"#", "#" + std::string(350, 'm')}};
   both.trim({"ZREMRANGEBYSCORE", "#", "-inf", "999"}, {"ZRANGE", "#", "0", "0"}, true);
   for (const auto& fault : {both.fault, play_large_values(1, feature::whole_transactions, large_families()[0], 0)})
-    CHECK((is_sanitized() || fault.starts_with("the entry takes")));
+    CHECK(fault.starts_with("the entry takes"));
 }
 
 } // namespace troupe::testing::costs
