@@ -140,9 +140,7 @@ void call::check_scratch() const {
   if (scratch_bytes_ <= context.most_scratch_bytes)
     return;
   context.lacks_room = context.is_refused = true;
-  // A cache evicts for the room that the error names. The command may need more, so each try asks for twice as much.
-  refuse(cannot_fit(all, std::max(scratch_bytes_ / 2, context.most_scratch_bytes))
-         + "; it builds its result in scratch memory, so work on fewer elements at a time");
+  refuse(lacks_scratch(scratch_bytes_, context.most_scratch_bytes));
 }
 
 void call::spend_on(const kv::record& whole) const {

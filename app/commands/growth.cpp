@@ -27,6 +27,8 @@ constexpr std::uint64_t most_growth_of_payload = 128;
 constexpr std::uint64_t most_bytes_of_new_form = std::uint64_t{32} << 10;
 
 constexpr std::string_view before_needed_bytes = " This write needs ";
+constexpr std::string_view before_needed_scratch = " this command needs at least ";
+constexpr std::string_view before_allowed_scratch = " bytes of scratch memory, and may have ";
 
 std::uint64_t bytes_of_arguments(command_words arguments) {
   std::uint64_t sum = 0;
@@ -192,12 +194,28 @@ std::string cannot_fit(kv::databases& all, std::uint64_t bytes) {
       + std::to_string(budget_left_in(all)) + " fit; nothing was done";
 }
 
+std::uint64_t most_scratch_bytes(const memory_account& account) {
+  const auto budget = std::max<std::int64_t>(std::min(account.budget(), account.limits.capacity), 0);
+  const auto room = budget + std::max<std::int64_t>(account.limits.margin, 0);
+  return 2 * (static_cast<std::uint64_t>(room) + spare_copied_bytes);
+}
+
+std::string lacks_scratch(std::uint64_t bytes, std::uint64_t most_bytes) {
+  return std::string{"OOM"}.append(before_needed_scratch) + std::to_string(bytes).append(before_allowed_scratch)
+      + std::to_string(most_bytes) + "; nothing was done; use smaller values, or raise maxmemory";
+}
+
 std::uint64_t bytes_needed_by(std::string_view reply) {
-  const auto at = reply.starts_with("-OOM") ? reply.find(before_needed_bytes) : std::string_view::npos;
-  if (at == std::string_view::npos)
-    return 0;
-  reply.remove_prefix(at + before_needed_bytes.size());
-  return static_cast<std::uint64_t>(strict_integer(reply.substr(0, reply.find(' '))).value_or(0));
+  const auto number_behind = [reply](std::string_view words) -> std::uint64_t {
+    const auto at = reply.starts_with("-OOM") ? reply.find(words) : std::string_view::npos;
+    if (at == std::string_view::npos)
+      return 0;
+    const auto rest = reply.substr(at + words.size());
+    return static_cast<std::uint64_t>(strict_integer(rest.substr(0, rest.find_first_of(" ;"))).value_or(0));
+  };
+  // Room counts twice as scratch memory. A command may need more than it has counted, so each try doubles it.
+  return std::max({number_behind(before_needed_bytes), number_behind(before_needed_scratch) / 2,
+                   number_behind(before_allowed_scratch)});
 }
 
 bool may_add_more(const planned_command& write, std::uint64_t bytes) {

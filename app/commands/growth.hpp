@@ -4,6 +4,7 @@
 
 #include "app/commands/row.hpp"
 #include "app/kv/databases.hpp"
+#include "messages/memory_account.hpp"
 
 #include <cstdint>
 #include <span>
@@ -18,10 +19,9 @@ inline constexpr std::uint64_t most_bytes_of_new_key = 256;
 /// A transaction's or script's copies may pass its budget by so much.
 inline constexpr std::uint64_t spare_copied_bytes = std::uint64_t{4} << 20;
 
-/// Returns the scratch memory for a command whose entry may add `room` live bytes. See `call::require_scratch`.
-[[nodiscard]] constexpr std::uint64_t most_scratch_bytes(std::uint64_t room) {
-  return 2 * (room + spare_copied_bytes);
-}
+/// Returns the scratch memory for a command of a group with this account. See `call::require_scratch`.
+/// It may exceed a small `maxmemory`, since the margin follows what the system can spare.
+[[nodiscard]] std::uint64_t most_scratch_bytes(const memory_account& account);
 
 /// Returns whether the present entry may add `bytes` to the live bytes. If not, it sets `apply_context::lacks_room`
 /// and `is_refused`.
@@ -29,7 +29,9 @@ inline constexpr std::uint64_t spare_copied_bytes = std::uint64_t{4} << 20;
 
 /// Returns the error for a write of `bytes` that does not fit.
 [[nodiscard]] std::string cannot_fit(kv::databases& all, std::uint64_t bytes);
-/// Returns the `bytes` that such an error names; 0 for any other reply.
+/// Returns the error for a command that needs at least `bytes` of scratch memory, and may have `most_bytes`.
+[[nodiscard]] std::string lacks_scratch(std::uint64_t bytes, std::uint64_t most_bytes);
+/// Returns the room that a cache must free after one of these two errors; 0 for any other reply.
 [[nodiscard]] std::uint64_t bytes_needed_by(std::string_view reply);
 
 /// Returns the bytes that a write must have budget for before it begins; 0 if the margin covers it.

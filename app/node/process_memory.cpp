@@ -1,5 +1,6 @@
 #include "app/node/process_memory.hpp"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -10,7 +11,6 @@
 #include <array>
 #include <cstdio>
 #include <cstdlib>
-#include <fstream>
 #include <memory>
 #include <optional>
 #include <sstream>
@@ -23,9 +23,12 @@
 
 namespace troupe::resp {
 
+// The file stays open, so that the guard also measures while the process is out of descriptors.
 mapped_memory read_mapped_memory() {
+  static const int file = ::open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+  std::array<char, 256> text{};
   std::array<std::uint64_t, 6> pages{};
-  std::ifstream figures{"/proc/self/statm"};
+  std::istringstream figures{::pread(file, text.data(), text.size() - 1, 0) > 0 ? text.data() : ""};
   for (auto& each : pages)
     figures >> each;
   const auto page = static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));

@@ -70,7 +70,7 @@ void refuse_for_now(kv::databases& all, std::string& out, std::string_view error
 
 // A write builds its reply before it changes anything. Sessions in released logs have stored the older words.
 std::string large_reply_error(const command& row, feature_level level) {
-  if (!row.is_write())
+  if (!row.is_write() && (row.name != "xread" || !has_feature(level, feature::whole_stream_reads)))
     return std::string{read_too_large};
   return has_feature(level, feature::whole_transactions)
       ? limit_error(kv::passed_limit::reply_size, row)

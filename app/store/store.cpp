@@ -113,7 +113,7 @@ inline void store::open_account(feature_level level) {
   context.account = account_;
   context.most_live_bytes = *live_bytes_before_ + account_->entry_room();
   context.most_scratch_bytes = has_feature(level, feature::bounded_trials)
-      ? commands::most_scratch_bytes(account_->entry_room())
+      ? commands::most_scratch_bytes(*account_)
       : apply_context::no_bound;
   room_before_ = account_->budget();
   all_.shared().is_full = lacks_room();

@@ -120,8 +120,9 @@ struct handler {
 
   // Calling its own handler instead would give the entries of an existing log another effect.
   static_assert(!runs_other_handler(),
-                "troupe: the Message of handler<State, Message> above would run another type's handler. Give its own "
-                "the same const and context, and no `Message&`. With stored data, first read docs/operate/upgrade.md");
+                "troupe: the Message of handler<State, Message> above would run another type's handler. Give both "
+                "handlers the same const and context, and take the message by value or `const&`. With stored "
+                "data, first read docs/operate/upgrade.md");
 };
 
 } // namespace typed_parts

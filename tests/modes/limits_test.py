@@ -105,7 +105,7 @@ def check_streams(case, _, call):
     for command in ("XREAD", *both, 0, 0), (*group, ">", ">"):
         check_error(case, call.transaction(command, ("DEL", "{s}long")), "^EXECABORT .* lower COUNT")
     for command in ("XREAD", *both, 0, 0), ("XREAD", "COUNT", 0, *both, 0, 0), (*group, ">", ">"):
-        check_error(case, call(*command), "limit of 48 MiB")
+        check_error(case, call(*command), "limit of 48 MiB .* COUNT")
     case.assertEqual(call("XPENDING", "{s}long", "g")[0], 0)
     case.assertEqual(read("XREAD", "COUNT", 99, *both, 0, 0), [IDS[:50]])
     case.assertEqual(read("XREAD", "BLOCK", 0, *both, 0, 0), [IDS[:50]])

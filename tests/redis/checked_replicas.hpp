@@ -75,12 +75,14 @@ public:
   std::string fault{};                    ///< The first one, with its commands; empty if there is none.
 
 private:
+  static constexpr std::uint64_t least_scratch_bytes = 2 * commands::spare_copied_bytes;
+
   /// A read that only one replica runs is bounded by the node's own memory, of which little is left.
   static kv::store_listeners listeners(bool is_shard) {
     return {.notify = {},
             .scripts = scripts::make_lua_engine(resp::all_commands(), {.clock = [] { return instant{}; }}),
             .role = is_shard ? kv::store_listeners::shard : kv::store_listeners::whole,
-            .memory_before = [](shortage) { return commands::most_scratch_bytes(0); }};
+            .memory_before = [](shortage) { return least_scratch_bytes; }};
   }
 
   memory_account& account_of(kv::store& store) {
@@ -155,7 +157,7 @@ private:
     auto& all = two.replying.state().all;
     for (auto* each : {&all, &two.other.state().all}) {
       each->context().level = two.level;
-      each->context().most_scratch_bytes = commands::most_scratch_bytes(0);
+      each->context().most_scratch_bytes = least_scratch_bytes;
     }
     const auto forced = commands::try_transaction(all, steps, {});
     const auto restarted = commands::try_transaction(two.other.state().all, steps, {});

@@ -140,7 +140,7 @@ TEST_CASE("A command that needs too much scratch memory changes nothing, from le
   two.write(with({"rpush", "list"}, {"1"}, 200'000));
   const line sort{"sort", "list", "limit", "0", "1", "store", "first"};
   two.apply(commands::memory_entry(0, {.most_growth = 1000, .margin = 1000}));
-  CHECK(two.write(sort).find("This write needs 8392608 bytes, and at most 2000 fit") != std::string::npos);
+  CHECK(two.write(sort).find("at least 14400000 bytes of scratch memory, and may have 8392608;") != std::string::npos);
   CHECK(two.apply(as_transaction({{"del", "list2"}, sort})).starts_with("-EXECABORT"));
   CHECK(two.write({"exists", "first"}) == ":0\r\n");
   two.apply(commands::memory_entry(0, {.most_growth = 4 << 20, .margin = 1000}));
