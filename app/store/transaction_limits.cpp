@@ -10,7 +10,6 @@
 #include <algorithm>
 #include <functional>
 #include <optional>
-#include <ranges>
 #include <set>
 #include <utility>
 #include <vector>
@@ -43,13 +42,13 @@ class last_uses {
 public:
   explicit last_uses(std::span<const transaction_step> steps) {
     std::set<std::string_view> seen;
-    for (const auto& step : steps | std::views::reverse) {
-      const auto keys = keys_reached_by(step);
+    for (auto step = steps.rbegin(); step != steps.rend(); ++step) {
+      const auto keys = keys_reached_by(*step);
       if (!keys)
         break;
       for (const auto& each : *keys)
         if (seen.insert(each.key).second)
-          uses_.emplace_back(&step, each.key);
+          uses_.emplace_back(&*step, each.key);
     }
   }
 
