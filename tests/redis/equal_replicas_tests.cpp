@@ -40,8 +40,8 @@ public:
       for (int i = 0; i < 1000; ++i)
         if (auto next = draw(); by_row_.at(store_row_of(next)->name).size() < 20)
           by_row_.at(store_row_of(next)->name).push_back(std::move(next));
-    for (const auto& [name, lines] : by_row_)
-      REQUIRE_MESSAGE(!lines.empty(), name, " has no form; add one to tests/redis/replicas.forms");
+    for (const auto& each : by_row_)
+      REQUIRE_MESSAGE(!lacks_form(each), each.first, " has no form; add one to tests/redis/replicas.forms");
   }
 
   [[nodiscard]] dice& random() { return any_.random; }
