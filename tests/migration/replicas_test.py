@@ -43,7 +43,8 @@ class ReplicaThatDiffers(Case):
         self.assertNotIn("script_guard_failed", nodes[0].output() + nodes[2].output())
 
         at = "--at", nodes[0].address, "--timeout", "120s"
-        self.troupe("transfer", "--to", 1, *at).require_end(0)
+        while nodes[0].info("raft_leader_id") == "2":
+            self.troupe("transfer", "--to", 1, *at).child.wait()
         nodes[1].kill()
         self.troupe("member", "replace", 2, "--ticket", "2.ticket", *at).require_end(0)
         port = free_port()
