@@ -7,6 +7,7 @@ set(actors
     node.cpp
     running_node.cpp
     managed_node.cpp
+    node_calls.cpp
     node_snapshots.cpp
     durable_peer.cpp
     peer/peer.cpp
@@ -21,6 +22,7 @@ set(actors
     port/typed_machine.cpp
     port/typed_requests.cpp
     loop/event_loop.cpp
+    loop/stray_messages.cpp
     link/dialer.cpp
     link/acceptor.cpp
     link/resolver.cpp

@@ -3,13 +3,14 @@
 
 #include "actors/loop/loop_actor.hpp"
 #include "actors/managed_node.hpp"
+#include "actors/node_calls.hpp"
 #include "actors/peer/peer.hpp"
 #include "actors/placement.hpp"
 #include "actors/running_node.hpp"
-#include "messages/features.hpp"
 #include "persistence/file_system.hpp"
 
 #include <memory>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -18,49 +19,62 @@ namespace troupe {
 
 namespace {
 
-node_options options_with_service(const node_config& config, service_actor service) {
-  const auto refuse_if = [](bool is_wrong, const char* words) {
-    if (is_wrong)
-      throw std::invalid_argument{std::string{"make: "} + words};
-  };
-  refuse_if(!service, "there is no service");
-  refuse_if(report_if_remote(config.id, "service", caf::actor_cast<caf::actor>(service)),
-            "the service is a remote actor; spawn it in this process");
-  refuse_if(!config.ticket.empty(), "the members are fixed, so a ticket is refused; troupe::node can change members");
-  refuse_if(has_feature(config.max_feature_level, feature::level_entries),
-            "max_feature_level must be 1; higher levels need troupe::node");
-  refuse_if(config.options.times.read_lease != duration::zero(), "read_lease must be 0; a service answers no reads");
+void require_service(const node_config& config, const service_actor& service) {
+  if (!service)
+    throw std::invalid_argument{"make: there is no service"};
+  if (report_if_remote(config.id, "service", caf::actor_cast<caf::actor>(service)))
+    throw std::invalid_argument{"make: the service is a remote actor; spawn it in this process"};
+}
+
+// A service's snapshot has neither a level nor sessions. So at a higher level, a restart could not apply the log.
+node_options options_at_level_1(const node_config& config) {
+  if (config.options.times.read_lease != duration::zero())
+    throw std::invalid_argument{"make: read_lease must be 0; a service reads behind a read_barrier"};
   auto options = checked_options(config);
-  options.service = std::move(service);
+  options.max_feature_level = options.wanted_feature_level = 1;
   return options;
 }
 
-/// `report_lost` sends its message to any `peer_handle`.
-using front_actor = peer_handle::extend<caf::reacts_to<lost_request>>;
-
 /// The user's handle of the peer. It keeps out what would bypass founding and the links' identity checks.
-/// It ends after `closer`, so its end means that nothing of the node is left.
-class peer_front final : public on_loop<front_actor::base> {
+/// It holds all messages until it receives the peer and its closer. It ends after that closer, so its end means that
+/// nothing of the node is left.
+class peer_front final : public on_loop<caf::event_based_actor> {
   template <class Message>
   auto pass() {
     return [this](Message& m) { return delegate(peer_, std::move(m)); };
   }
 
 public:
-  peer_front(caf::actor_config& config, peer_actor peer, caf::actor closer)
-      : on_loop{config}, peer_{std::move(peer)}, closer_{std::move(closer)} {}
+  using on_loop::on_loop;
 
-  behavior_type make_behavior() override {
-    monitor(closer_);
+  caf::behavior make_behavior() override {
+    set_default_handler(caf::skip);
     set_exit_handler([this](const caf::exit_msg& m) {
       if (m.reason)
-        send(peer_, stop_peer{});
+        send(this, stop_peer{});
     });
     set_down_handler([this](const caf::down_msg& m) { quit(m.reason); });
+    return {[this](const caf::actor& peer, const caf::actor& closer) {
+      peer_ = caf::actor_cast<peer_actor>(peer);
+      monitor(closer);
+      survive_stray_messages(*this);
+      become(passing());
+    }};
+  }
+
+  void on_exit() override {
+    if (peer_) // `exit_reason::kill` skips the exit handler.
+      caf::anon_send(std::exchange(peer_, nullptr), stop_peer{});
+  }
+
+private:
+  caf::behavior passing() {
     return {pass<start>(),
+            pass<read_barrier>(),
             pass<submit>(),
             pass<ask_state>(),
             pass<take_snapshot>(),
+            pass<subscribe_to_leadership>(),
             pass<stop_peer>(),
             [](const begin&) {},
             [](const lost_request&) {},
@@ -75,14 +89,21 @@ public:
             [](const forward_reply&) {}};
   }
 
-  void on_exit() override {
-    caf::anon_send(std::exchange(peer_, nullptr), stop_peer{}); // `exit_reason::kill` skips the exit handler.
-    closer_ = nullptr;
-  }
-
-private:
   peer_actor peer_;
-  caf::actor closer_;
+};
+
+/// Sends its actor an exit message when it is destroyed, also by an exception.
+struct owned_actor {
+  caf::actor handle;
+  caf::exit_reason reason;
+
+  owned_actor(caf::actor owned, caf::exit_reason why) : handle{std::move(owned)}, reason{why} {}
+  owned_actor(const owned_actor&) = delete;
+  owned_actor& operator=(const owned_actor&) = delete;
+  ~owned_actor() {
+    if (handle)
+      caf::anon_send_exit(handle, reason);
+  }
 };
 
 /// Closes the node once its peer has ended. That waits for the disk, so this actor has a thread of its own.
@@ -100,48 +121,73 @@ void close_after_peer(caf::blocking_actor* self, running_node* node, node_observ
 struct durable_peer::inside {
   std::unique_ptr<file_system> files = real_file_system();
   node_config config;
+  node_options options = options_at_level_1(config);
+  owned_actor spawned_service{nullptr, caf::exit_reason::user_shutdown};
+  owned_actor front;
+  peer_handle handle = caf::actor_cast<peer_handle>(front.handle);
   std::shared_ptr<node_observer> observer; ///< May be null.
-  running_node running;                    ///< Only `closer` uses it while that runs.
-  acceptor_actor acceptor = running.acceptor();
+  std::optional<running_node> running;     ///< Only `closer` uses it while that runs.
+  peer_actor peer;
+  acceptor_actor acceptor;
   caf::actor closer;
-  peer_handle front;
 
-  inside(caf::actor_system& system, const node_config& given, node_options options)
-      : config{given}, observer{given.http ? given.http(given) : nullptr},
-        running(system, *files, std::move(options), nullptr, end_handler_of(given, with_bare_peer_names)) {
+  /// Without `service`, it calls `factory`.
+  inside(caf::actor_system& system, const node_config& given, service_actor service, const service_factory& factory) try
+      : config{for_start(given)}, front{spawn_at<peer_front, caf::actor>(system, placement::io), caf::exit_reason::kill} {
+    if (factory) {
+      service = factory(system, config.id, handle);
+      spawned_service.handle = caf::actor_cast<caf::actor>(service);
+    }
+    require_service(config, service);
+    options.service = std::move(service);
+    observer = config.http ? config.http(config) : nullptr;
+    running.emplace(system, *files, std::move(options), nullptr, end_handler_of(config));
     if (observer)
-      observer->attach(system, running);
-    auto peer = running.peer();
-    closer = system.spawn([this](caf::blocking_actor* self) { close_after_peer(self, &running, observer.get()); });
-    front = spawn_at<peer_front, front_actor>(system, placement::io, std::move(peer), closer);
+      observer->attach(system, *running);
+    peer = running->peer();
+    acceptor = running->acceptor();
+    closer = system.spawn([this](caf::blocking_actor* self) { close_after_peer(self, &*running, observer.get()); });
+    caf::anon_send(front.handle, caf::actor_cast<caf::actor>(peer), closer);
+  } catch (...) {
+    rethrow_renamed();
   }
 
   ~inside() {
-    caf::anon_send(front, stop_peer{});
+    caf::anon_send(handle, stop_peer{});
     const caf::scoped_actor self{closer->home_system()};
-    self->wait_for(closer, front);
+    self->wait_for(closer, handle);
   }
 };
 
+durable_peer::durable_peer(caf::actor_system& system, const node_config& config, const service_factory& factory)
+    : inside_{std::make_unique<inside>(system, config, service_actor{}, factory)} {}
 durable_peer::durable_peer(std::unique_ptr<inside> made) : inside_{std::move(made)} {}
 durable_peer::durable_peer(durable_peer&& other) noexcept = default;
 durable_peer& durable_peer::operator=(durable_peer&& other) noexcept = default;
 durable_peer::~durable_peer() = default;
 
 const peer_handle& durable_peer::handle() const {
-  return inside_->front;
+  return inside_->handle;
+}
+
+peer_id durable_peer::wait_for_leader(duration timeout) const {
+  return await_leader(inside_->peer, timeout);
+}
+
+change_result durable_peer::transfer(peer_id to) {
+  return transfer_leadership(inside_->peer, inside_->config, to);
+}
+
+change_result durable_peer::change_members(const member_change& change) {
+  return change_members_at(inside_->peer, inside_->config, change);
 }
 
 void durable_peer::reload_certificates() {
   renew_certificates(inside_->config, inside_->acceptor, inside_->observer.get());
 }
 
-durable_peer make(caf::actor_system& system, const node_config& given, service_actor service) try {
-  const auto config = with_absolute_paths(given);
-  auto options = options_with_service(config, std::move(service));
-  return durable_peer{std::make_unique<durable_peer::inside>(system, config, std::move(options))};
-} catch (...) {
-  rethrow_renamed(with_bare_peer_names);
+durable_peer make(caf::actor_system& system, const node_config& config, service_actor service) {
+  return durable_peer{std::make_unique<durable_peer::inside>(system, config, std::move(service), nullptr)};
 }
 
 } // namespace troupe

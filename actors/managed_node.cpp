@@ -3,6 +3,7 @@
 
 #include "actors/link/tickets.hpp"
 #include "actors/link/url_password.hpp"
+#include "actors/node_calls.hpp"
 #include "actors/node_snapshots.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/peer/validate.hpp"
@@ -192,10 +193,6 @@ command_list list_of(std::vector<std::string> commands, std::function<void(std::
   return {std::move(commands), std::move(outcomes), shard};
 }
 
-node_config for_start(node_config config) {
-  return with_absolute_paths(with_ticket(std::move(config)));
-}
-
 /// An actor system that was made for one node.
 struct own_system {
   node_system_config config;
@@ -204,7 +201,8 @@ struct own_system {
 
 } // namespace
 
-node_config with_absolute_paths(node_config config) {
+node_config for_start(node_config config) {
+  config = with_ticket(std::move(config));
   auto& [certificate, key, ca, crl] = config.certificates;
   for (auto* path : {&config.data_directory, &certificate, &key, &ca, &crl})
     if (!path->empty())
@@ -216,22 +214,22 @@ node_options checked_options(const node_config& config) {
   return options_of(config, nullptr, nullptr);
 }
 
-node_end_handler end_handler_of(const node_config& config, renamer rename) {
-  return [then = config.on_end ? config.on_end : end_process, rename](node_end end) {
-    end.words = rename(std::move(end.words));
+node_end_handler end_handler_of(const node_config& config) {
+  return [then = config.on_end ? config.on_end : end_process](node_end end) {
+    end.words = with_library_names(std::move(end.words));
     then(end);
   };
 }
 
-void rethrow_renamed(renamer rename) {
+void rethrow_renamed() {
   try {
     throw;
   } catch (const storage_error& failure) {
-    throw storage_error{failure.file(), failure.offset(), rename(failure.why()), failure.kind(), failure.records()};
+    throw storage_error{failure.file(), failure.offset(), with_library_names(failure.why()), failure.kind(), failure.records()};
   } catch (const listen_error& failure) {
-    throw listen_error{rename(failure.what())};
+    throw listen_error{with_library_names(failure.what())};
   } catch (const tls_error& failure) {
-    throw tls_error{rename(failure.what())};
+    throw tls_error{with_library_names(failure.what())};
   }
 }
 
@@ -304,26 +302,6 @@ struct node::inside {
           self->receive([](const caf::down_msg&) {});
         }
     });
-  }
-
-  /// Returns the first known leader that is not `other_than`. Returns `nobody` after `timeout`, or if the node stops.
-  [[nodiscard]] peer_id await_leader(peer_id other_than, duration timeout) const {
-    const auto began = std::chrono::steady_clock::now();
-    caf::scoped_actor self{system};
-    self->monitor(peer);
-    self->send(peer, watch_peer{caf::actor_cast<peer_subscriber>(self)});
-    peer_id leader;
-    bool is_over = false;
-    const auto take = [&](const peer_news& m) {
-      leader = m.leadership.leader != other_than ? m.leadership.leader : nobody;
-    };
-    const auto end = [&](const caf::down_msg&) { is_over = true; };
-    self->receive(take, end); // The present leadership counts, however short the timeout is.
-    const auto left = [&] { return timeout - (std::chrono::steady_clock::now() - began); };
-    while (leader == nobody && !is_over && timeout > duration::zero() && left() > duration::zero())
-      self->receive(take, end, caf::after(std::min<duration>(left(), std::chrono::hours{1})) >> [] {});
-    self->demonitor(peer.address()); // Otherwise the peer keeps this actor's memory until it ends.
-    return leader;
   }
 
   void ask(operation what, std::string content, std::function<void(outcome)> then) const {
@@ -426,37 +404,15 @@ void node::watch_leadership(std::function<void(const leadership_change&)> then) 
 }
 
 peer_id node::wait_for_leader(duration timeout) const {
-  return inside_->await_leader(nobody, timeout);
+  return await_leader(inside_->peer, timeout);
 }
 
 change_result node::transfer(peer_id to) {
-  const auto& config = inside_->started_with;
-  caf::scoped_actor self{inside_->system};
-  std::string why_not = "the node has stopped";
-  self->request(inside_->peer, caf::infinite, hand_over{to})
-      .receive([&](std::string& words) { why_not = std::move(words); }, [](const caf::error&) {});
-  if (!why_not.empty())
-    return {change_result::kind::not_done, with_library_names(why_not)};
-  const auto next = inside_->await_leader(config.id, config.options.client_deadline);
-  if (next == nobody)
-    return {change_result::kind::unknown, "no other node has taken over in time"};
-  if (to != nobody && next != to)
-    return {change_result::kind::unknown, node_name(next) + " has taken over instead"};
-  return {change_result::kind::done};
+  return transfer_leadership(inside_->peer, inside_->started_with, to);
 }
 
 change_result node::change_members(const member_change& change) {
-  const auto& config = inside_->started_with;
-  const auto prepared = prepare(change, config.insecure || config.tls == tls_mode::require);
-  if (!prepared.wrong.empty())
-    return {change_result::kind::not_done, with_library_names(prepared.wrong)};
-  caf::scoped_actor self{inside_->system};
-  change_result result{change_result::kind::unknown, "the node has stopped"};
-  self->request(inside_->whole, caf::infinite, prepared.request)
-      .receive([&](const change_outcome& outcome) { result = prepared.result_of(outcome, config.cluster); },
-               [](const caf::error&) {});
-  result.why = with_library_names(std::move(result.why));
-  return result;
+  return change_members_at(inside_->whole, inside_->started_with, change);
 }
 
 log_index node::snapshot() {
@@ -531,8 +487,7 @@ const port_actor& port_of(const node& node) {
 void watch_leadership(const node& node, leadership_actor listener) {
   if (!listener)
     throw std::invalid_argument{"watch_leadership: there is no listener"};
-  const auto pass_on = [listener](const leadership_change& now) { caf::anon_send(listener, now); };
-  caf::anon_send(node.internals().port, leadership_callback{pass_on, std::move(listener)});
+  caf::anon_send(node.internals().peer, subscribe_to_leadership{std::move(listener)});
 }
 
 void deliver_effects(const node& node, const effect_actor& receiver) {

@@ -10,20 +10,17 @@
 
 namespace troupe {
 
-/// Returns `config` with absolute paths. A node uses them for as long as it runs, also after a `chdir`.
-[[nodiscard]] node_config with_absolute_paths(node_config config);
+/// Returns `config` with what its ticket says, and with absolute paths, which also hold after a `chdir`.
+[[nodiscard]] node_config for_start(node_config config);
 
 /// Returns the options of a node without a state machine. Throws `std::invalid_argument` or `tls_error`.
 [[nodiscard]] node_options checked_options(const node_config& config);
 
-/// One of the functions of library_names.hpp.
-using renamer = std::string (*)(std::string);
-
 /// Returns a handler that calls `config.on_end`, or else ends the process.
-[[nodiscard]] node_end_handler end_handler_of(const node_config& config, renamer rename = with_library_names);
+[[nodiscard]] node_end_handler end_handler_of(const node_config& config);
 
 /// Throws the present exception again, with the library's names in its advice.
-[[noreturn]] void rethrow_renamed(renamer rename = with_library_names);
+[[noreturn]] void rethrow_renamed();
 
 /// Executes `node::reload_certificates`. `observer` may be null.
 void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer);

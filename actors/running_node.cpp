@@ -1,6 +1,6 @@
 #include "actors/running_node.hpp"
 #include "actors/layout_file.hpp"
-#include "actors/link/log_throttle.hpp"
+#include "actors/log_throttle.hpp"
 #include "actors/link/loopback_name.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
@@ -291,7 +291,7 @@ membership running_node::open_directory(file_system& files, node_options& option
   if (noted && !options.ticket)
     check_first_start(files, options.data_directory, noted->members, founders);
   // Others may have joined while this node was away.
-  if (noted && !options.service && noted->founding == founding_step::founded
+  if (noted && noted->founding == founding_step::founded
       && std::all_of(noted->members.begin(), noted->members.end(), is_named))
     founders = noted->members;
   if (options.ticket)

@@ -53,7 +53,7 @@ struct node_options {
   versioned_level wanted_feature_level = 1;
   /// Makes the node sharded. `cluster` must then be a `name_with_shards`, and `max_feature_level` at least 2.
   std::optional<sharding::setup> shards;
-  /// Receives the commands in place of a state machine. The members are then fixed, and the peer may stop before its node.
+  /// Receives the commands in place of a state machine. The peer may then stop before its node.
   service_actor service;
 };
 

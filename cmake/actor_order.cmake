@@ -2,7 +2,7 @@
 
 # From the bottom up. Folders that share a floor may include each other.
 set(actor_floors
-    "logging|log_quotes|shell_word" # Helpers directly in actors/.
+    "logging|log_quotes|log_throttle|shell_word" # Helpers directly in actors/.
     "tls"
     "loop|placement"
     "peer|members|requests|replicator|answering"
@@ -16,7 +16,7 @@ set(actor_floors
     "shards/migration"
     "shards/recovery"
     "shards"
-    "running_node|managed_node|node_snapshots|durable_peer")
+    "running_node|managed_node|node_calls|node_snapshots|durable_peer")
 
 # Sets `result` to the position of a file in that list, or to -1.
 function(actor_floor_of file result)

@@ -33,7 +33,7 @@ if(TARGET troupe_http_library)
   strip_installed(library ${CMAKE_INSTALL_LIBDIR} troupe_http_library)
 endif()
 
-set(stage_headers scripted_cluster.hpp stage.hpp workload.hpp)
+set(stage_headers call_order.hpp history.hpp linearizability.hpp scripted_cluster.hpp stage.hpp workload.hpp)
 set(headers ${CMAKE_INSTALL_INCLUDEDIR}/troupe)
 file(GLOB library_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/troupe/*.hpp)
 list(TRANSFORM stage_headers PREPEND ${PROJECT_SOURCE_DIR}/include/troupe/)

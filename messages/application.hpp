@@ -39,7 +39,7 @@ struct session_answers {
   answer_list answers;
 };
 
-/// Reported after each `apply_entries`; the peer may then hand on so many bytes more.
+/// Reported after each `apply_entries` and `load_snapshot`.
 struct applied {
   group_id group;
   log_index up_to;
@@ -98,6 +98,7 @@ struct answer_queries {
   awaiting who;
   entry_block block;
   std::int64_t log_time = 0; ///< By this node's clock. Timers that are due by then fire first.
+  bool is_barrier = false;   ///< The applier itself answers, with the index that the service has handled, as a u64.
 };
 
 /// The state is to be that snapshot's from here on.

@@ -1,8 +1,6 @@
 #include "messages/library_names.hpp"
 
-#include <span>
 #include <string_view>
-#include <utility>
 
 namespace troupe {
 
@@ -55,18 +53,10 @@ constexpr renaming library_names[] = {
     {"troupe status", "the status"},
 };
 
-constexpr renaming bare_peer_names[] = {
-    {"Members change by troupe member", "The members are fixed"},
-    {", and then use troupe member add or remove", ""},
-    {"run troupe member replace", "make a new cluster with troupe recover", "on a new directory"},
-    {", or from a backup with troupe restore", ""},
-    {" (If it was meant to be another node", "", "troupe member add.)"},
-    {"To join it, stop this node", "Its members are fixed, so this node cannot join it", "with the ticket"},
-    {"a new node joins with a ticket of troupe member add", "the members are fixed"},
-};
+} // namespace
 
-std::string renamed(std::string text, std::span<const renaming> table) {
-  for (const auto& [from, to, through] : table)
+std::string with_library_names(std::string text) {
+  for (const auto& [from, to, through] : library_names)
     for (auto at = text.find(from); at != std::string::npos; at = text.find(from, at)) {
       const auto end = text.find(through, at + from.size());
       const bool is_within_name = from.starts_with("--") && at > 0 && text[at - 1] != ' ' && text[at - 1] != '(';
@@ -78,16 +68,6 @@ std::string renamed(std::string text, std::span<const renaming> table) {
       }
     }
   return text;
-}
-
-} // namespace
-
-std::string with_library_names(std::string text) {
-  return renamed(std::move(text), library_names);
-}
-
-std::string with_bare_peer_names(std::string text) {
-  return with_library_names(renamed(std::move(text), bare_peer_names));
 }
 
 } // namespace troupe

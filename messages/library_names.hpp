@@ -10,10 +10,7 @@ namespace troupe {
 /// The remedy for a time that is ahead. It holds for the store; for an embedder it gains its conditions.
 inline constexpr const char* sets_time_back = "the leader sets it back";
 
-/// Returns `text` for the user of a `node`. `troupe cert` and `troupe recover` stay, since they work on files.
+/// Returns `text` for the user of the library. `troupe cert` and `troupe recover` stay, since they work on files.
 [[nodiscard]] std::string with_library_names(std::string text);
-
-/// Returns `text` for the user of a `durable_peer`, which has fixed members and no backups.
-[[nodiscard]] std::string with_bare_peer_names(std::string text);
 
 } // namespace troupe

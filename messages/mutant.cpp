@@ -203,6 +203,18 @@ constexpr std::array rows{
     mutant_row{mutant::W8, "W8", "the leader takes a follower that replies for silent", "-"},
     mutant_row{mutant::N23, "N23", "a limit fails one command of a transaction, and the others run", "-"},
     mutant_row{mutant::N24, "N24", "only the replica that replies runs the reads of a tried transaction", "-"},
+    mutant_row{mutant::Q15, "Q15", "a read barrier does not wait for the service", "-"},
+    mutant_row{mutant::U1, "U1", "a leader steps down over its slow disk though all are as slow", "-"},
+    mutant_row{mutant::U2, "U2", "the election timer does not wait for the node's own vote", "-"},
+    mutant_row{mutant::U3, "U3", "a vote that comes after the election timeout counts for nothing", "-"},
+    mutant_row{mutant::U4, "U4", "a leader whose applier hangs keeps the leadership", "-"},
+    mutant_row{mutant::U5, "U5", "a follower that is far behind in applying runs like any other", "-"},
+    mutant_row{mutant::U6, "U6", "a slow leader hands over to a voter that is as slow", "-"},
+    mutant_row{mutant::U7, "U7", "entries that wait in a thin link are sent again", "-"},
+    mutant_row{mutant::U8, "U8", "a leader overlooks a follower that refuses what it has acknowledged", "-"},
+    mutant_row{mutant::U9, "U9", "a leader refills a rolled-back follower before the other voters confirm it", "-"},
+    mutant_row{mutant::U10, "U10", "a hello from another address records a newer start", "-"},
+    mutant_row{mutant::U11, "U11", "an operation of the library waits for a hanging applier for ever", "-"},
 };
 
 } // namespace

@@ -211,6 +211,18 @@ enum class mutant : std::uint8_t {
   W8,
   N23,
   N24,
+  Q15,
+  U1,
+  U2,
+  U3,
+  U4,
+  U5,
+  U6,
+  U7,
+  U8,
+  U9,
+  U10,
+  U11,
 };
 
 /// The one that is awake. It changes only while no node exists.

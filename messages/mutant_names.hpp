@@ -193,6 +193,18 @@
   each(N22, returns_dropped_reply) \
   each(N23, limit_splits_transaction) \
   each(N24, trial_skips_reads) \
+  each(Q15, barrier_before_delivery) \
+  each(U1, leader_blames_own_disk) \
+  each(U2, timer_ignores_vote_write) \
+  each(U3, late_votes_dropped) \
+  each(U4, stuck_leader_stays) \
+  each(U5, lagging_follower_runs_first) \
+  each(U6, handover_bounces) \
+  each(U7, resends_by_time) \
+  each(U8, rollback_unnoticed) \
+  each(U9, rollback_refilled_at_once) \
+  each(U10, clone_is_believed) \
+  each(U11, operation_outlives_deadline) \
   each(W1, switches_version_early) \
   each(W2, snapshot_omits_version) \
   each(W3, message_before_version) \

@@ -76,6 +76,8 @@ struct follower_heard {
   bool is_disk_full = false;
   /// Of the reply to the request of `sent_at`. Nothing if `sent_at` is no request's.
   std::optional<follower_times> times = {};
+  std::optional<log_index> applied = {}; ///< See `append_reply::applied`.
+  bool is_rolled_back = false;           ///< The follower has refused a request for lack of an acknowledged entry.
 };
 
 /// A replicator's timers. Each is judged when it fires.

@@ -3,8 +3,10 @@
 #include "actors/answering.hpp"
 #include "actors/applier/applier_core.hpp"
 #include "actors/log_quotes.hpp"
+#include "actors/log_throttle.hpp"
 #include "actors/logging.hpp"
 #include "actors/peer/handles.hpp"
+#include "messages/text.hpp"
 #include "troupe/evaluation_watch.hpp"
 
 #include <type_traits>
@@ -38,7 +40,7 @@ public:
     if (parts.options.state_hash_entries == 0)
       core_.ignore_hashes();
     if (service_)
-      monitor(service_);
+      listen_to_service();
     set_down_handler([this](const caf::down_msg& m) {
       if (m.reason == caf::exit_reason::unhandled_exception || m.reason == caf::sec::runtime_error)
         return fail("the service has thrown an exception");
@@ -80,6 +82,43 @@ public:
   }
 
 private:
+  // Only the last message of a portion is a request. The replies to the others come as plain messages.
+  void listen_to_service() {
+    monitor(service_);
+    set_default_handler(drop_stray_message);
+    set_error_handler([this](const caf::error& why) {
+      if (why == caf::sec::unexpected_message && current_sender() == service_)
+        fail("the service has no handler for applied_command");
+      else
+        log_service_error(why);
+    });
+  }
+
+  // CAF replies to a request also if its handler returns nothing.
+  template <class Message>
+  void request_service(Message& last) {
+    constexpr bool is_snapshot = std::is_same_v<Message, installed_snapshot>;
+    const auto note_error = [this, index = last.index](const caf::error& why) {
+      if (!current_sender()) // The mailbox was closed, so nothing is handled. The down handler learns why.
+        return;
+      if (why == caf::sec::unexpected_message)
+        return fail(std::string{"the service has no handler for "} + (is_snapshot ? "installed_snapshot" : "applied_command"));
+      const bool is_value = why == caf::sec::unexpected_response;
+      if (is_snapshot && !is_value)
+        return fail("the service has refused the snapshot of index " + text(index) + ": " + system().render(why));
+      if (!is_value)
+        log_service_error(why);
+      step(service_done{});
+    };
+    request(service_, caf::infinite, std::move(last)).then([this] { step(service_done{}); }, note_error);
+  }
+
+  // Ending here would end every replica, and again at each replay.
+  void log_service_error(const caf::error& why) {
+    if (const auto times = logged_.times("service", now()); times > 0)
+      logs().warn("event=service_error times={} why={}", times, in_log_quotes(system().render(why)));
+  }
+
   // A label cannot wait for the step's output: the step lasts as long as the work that the label describes.
   void forward_labels(const evaluate_entries& asked) {
     if (asked.watch)
@@ -122,11 +161,7 @@ private:
       send(persister_, build_job{applier_actor{this}, std::move(*out.build)});
     if (out.old_state)
       send(persister_, let_go{std::move(out.old_state)});
-    // CAF answers a request also if its handler returns nothing. If the service has ended, the down handler hears it.
-    const auto send_last = [this](auto& m) {
-      this->request(service_, caf::infinite, std::move(m))
-          .then([this] { step(service_done{}); }, [](const caf::error&) {});
-    };
+    const auto send_last = [this](auto& m) { request_service(m); };
     for (auto& each : out.to_service)
       &each == &out.to_service.back() ? std::visit(send_last, each) : send_any(this, service_, each);
     if (out.yields) // By way of the clock: a plain message would be handled in the same turn of the thread.
@@ -139,11 +174,8 @@ private:
 
   // Clients decide how often a query throws.
   void log_thrown(const std::string& what) {
-    ++unlogged_throws_;
-    if (now() < logs_throw_at_)
-      return;
-    logs_throw_at_ = now() + std::chrono::seconds{1};
-    logs().warn("event=query_threw times={} what={}", std::exchange(unlogged_throws_, 0), in_log_quotes(what));
+    if (const auto times = logged_.times("query", now()); times > 0)
+      logs().warn("event=query_threw times={} what={}", times, in_log_quotes(what));
   }
 
   void fail(const std::string& words) {
@@ -160,8 +192,7 @@ private:
   persister_actor persister_;
   std::deque<caf::typed_response_promise<visit_machines>> visitors_;
   caf::typed_response_promise<effect_news> relay_;
-  std::uint64_t unlogged_throws_ = 0;
-  instant logs_throw_at_{};
+  log_throttle logged_{std::chrono::seconds{1}};
   fatal_handler on_fatal_;
   bool has_failed_ = false;
 };

@@ -8,12 +8,24 @@
 #include "messages/long_answers.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
+#include "messages/wire.hpp"
 
 #include <functional>
 #include <iterator>
 #include <stdexcept>
 
 namespace troupe {
+
+namespace {
+
+answer_list answer_with(log_index index) {
+  answer_list one;
+  wire_writer{one.bytes}.put(index.value());
+  one.end_answer();
+  return one;
+}
+
+} // namespace
 
 /// The state machine of a peer that has a service. It collects the messages for that service, and answers nothing.
 class applier_core::service_machine final : public state_machine {
@@ -264,13 +276,16 @@ void applier_core::set_time_back(const entry_view& entry) {
 }
 
 void applier_core::handle(service_done) {
+  handled_ = delivered_;
   finish_front();
 }
 
 void applier_core::finish_front() {
   waits_ = service_ && !service_->gathered.empty();
-  if (waits_)
+  if (waits_) {
+    delivered_ = std::visit([](const auto& last) { return last.index; }, service_->gathered.back());
     return out_.to_service.swap(service_->gathered);
+  }
   const auto* batch = std::get_if<entries>(&work_.front());
   const auto at =
       batch != nullptr ? batch->batches().back().last_position() : std::get<load_snapshot>(work_.front()).what.at;
@@ -338,8 +353,11 @@ void applier_core::compare_hashes(const entry_view& place) {
 
 // A read waits until its index is applied: those entries may still be coming from the disk.
 void applier_core::handle(answer_queries request) {
-  if (request.at <= applied_ || TROUPE_MUTANT(reads_before_apply)) {
-    if (agenda_ != nullptr)
+  if (request.at <= applied_ || TROUPE_MUTANT(reads_before_apply)
+      || (request.is_barrier && TROUPE_MUTANT(barrier_before_delivery))) {
+    if (request.is_barrier)
+      out_.replies.push_back({std::move(request.who), answer_with(service_ ? handled_ : applied_)});
+    else if (agenda_ != nullptr)
       work_.emplace_back(std::move(request));
     else
       work_.emplace_back(queries{std::move(request.block), std::move(request.who)});

@@ -160,6 +160,8 @@ private:
   state_built built_; ///< For the snapshot at the front of `work_`.
   log_index applied_;
   term_number applied_term_;
+  log_index handled_;               ///< The last command or snapshot that the service has handled.
+  log_index delivered_;             ///< The last one that it was sent.
   std::uint64_t state_bytes_ = 0;   ///< The state's size, as last reported to the peer.
   bool was_applying_ = false;       ///< The last `work_on` has worked on entries.
   duration applying_{};             ///< Spent on entries since the last `applied`.

@@ -1,6 +1,6 @@
 #include "actors/founding/founder.hpp"
 
-#include "actors/link/log_throttle.hpp"
+#include "actors/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/escaped_exception.hpp"

@@ -4,6 +4,7 @@
 
 #include "actors/loop/escaped_exception.hpp"
 #include "actors/loop/event_loop.hpp"
+#include "actors/loop/stray_messages.hpp"
 #include "actors/loop/turns.hpp"
 #include "messages/timer_slack.hpp"
 #include "troupe/assert.hpp"
@@ -26,6 +27,7 @@ class on_loop : public with_turns<Base> {
 public:
   explicit on_loop(caf::actor_config& config) : with_turns<Base>{config} {
     watch_exceptions(*this);
+    survive_stray_messages(*this);
     if (auto* host = dynamic_cast<event_loop*>(config.host))
       loop_ = place_.emplace(host->another_place()).loop();
   }

@@ -8,11 +8,13 @@ namespace troupe {
 void apply_feed::feed() {
   constexpr std::size_t bytes_at_once = std::size_t{1} << 20;
   const auto& state = peer_.state;
-  while (fed_ < state.commit && backlog_bytes_ < state.options.limits.apply_backlog_bytes && !own_read_) {
+  const auto most_bytes = state.options.limits.apply_backlog_bytes;
+  while (fed_ < state.commit && backlog_bytes_ < most_bytes && !own_read_) {
+    const auto end = std::min(state.commit, fed_.next() + most_bytes / operation_cost_bytes);
     if (log_.in_window(fed_.next())) {
-      apply(log_.entries(fed_.next(), state.commit, bytes_at_once));
+      apply(log_.entries(fed_.next(), end, bytes_at_once));
     } else {
-      const auto last = std::min(state.commit, state.disk.durable_last()); // A quorum may be ahead of this disk.
+      const auto last = std::min(end, state.disk.durable_last()); // A quorum may be ahead of this disk.
       peer_.emit(read_log{own_read_.emplace(++ticket_), {state.group, fed_.next(), last, bytes_at_once}});
     }
   }
@@ -20,9 +22,12 @@ void apply_feed::feed() {
 }
 
 void apply_feed::apply(std::vector<entry_batch> batches) {
+  std::size_t bytes = 0;
   for (const auto& batch : batches)
-    backlog_bytes_ += batch.size_bytes();
+    bytes += batch.size_bytes() + batch.count() * operation_cost_bytes;
   fed_ = batches.back().last();
+  backlog_.push_back({fed_, bytes});
+  backlog_bytes_ += bytes;
   peer_.emit(apply_entries{std::move(batches), requests_.take_up_to(fed_), session_.awaited()});
 }
 
@@ -30,13 +35,15 @@ void apply_feed::install(const snapshot_mark& what) {
   TROUPE_ASSERT(fed_ <= what.at.index, "a state machine never goes back",
                 "a state at entry " + text(what.at.index) + " is to follow entry " + text(fed_));
   fed_ = what.at.index;
+  backlog_.push_back({fed_});
   requests_.lose_to_snapshot(fed_);
   peer_.emit(load_snapshot{what});
 }
 
 void apply_feed::handle(const applied& report) {
   applied_ = std::max(applied_, report.up_to);
-  backlog_bytes_ -= report.bytes;
+  for (; !backlog_.empty() && backlog_.front().last <= applied_; backlog_.pop_front())
+    backlog_bytes_ -= backlog_.front().memory_bytes;
   requests_.note_applied(applied_);
   session_.note_applied(applied_);
   feed();

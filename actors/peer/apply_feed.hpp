@@ -4,6 +4,8 @@
 
 #include "actors/requests/node_session.hpp"
 
+#include <deque>
+
 namespace troupe {
 
 class apply_feed {
@@ -22,8 +24,17 @@ public:
 
   [[nodiscard]] log_index fed_index() const { return fed_; }
   [[nodiscard]] log_index applied_index() const { return applied_; }
+  /// Returns the highest index that a service can have received. It gets one portion at a time, and the applier
+  /// reports each before it delivers the next. So that report is here before an offer about the next portion is.
+  [[nodiscard]] log_index delivered_index() const { return backlog_.empty() ? applied_ : backlog_.front().last; }
 
 private:
+  /// Entries or a snapshot that the applier has got in one message.
+  struct portion {
+    log_index last;
+    std::size_t memory_bytes = 0;
+  };
+
   void apply(std::vector<entry_batch> batches);
   void answer(const fetch_entries& request, std::vector<entry_batch> batches);
 
@@ -33,6 +44,7 @@ private:
   const raft_log& log_ = peer_.state.log;
   log_index fed_;
   log_index applied_;
+  std::deque<portion> backlog_;
   std::size_t backlog_bytes_ = 0;
   std::uint64_t ticket_ = 0;
   std::optional<std::uint64_t> own_read_;          ///< The ticket of a read for the applier.

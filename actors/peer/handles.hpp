@@ -57,7 +57,10 @@ using peer_internals =
                      caf::reacts_to<founding_news>, caf::reacts_to<lost_request>, caf::reacts_to<evaluation_begun>,
                      caf::reacts_to<evaluation_labelled>, caf::reacts_to<entries_evaluated>>;
 
-using peer_actor = peer_handle::extend_with<node_requests, link_observer, governed_peer, level_actor, peer_internals>;
+/// A peer is its own client for read barriers. The order follows that of its handlers: CAF compares the two lists by
+/// recursion, and would otherwise reach the compiler's limit.
+using peer_actor = peer_handle::extend_with<peer_internals, governed_peer, link_observer, node_requests, level_actor,
+                                            peer_controls, client_actor>;
 
 } // namespace troupe
 

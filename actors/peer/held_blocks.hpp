@@ -2,6 +2,7 @@
 /// The blocks that a leader has accepted, and holds back until a request before or in them is evaluated.
 #pragma once
 
+#include "actors/peer/entry_memory.hpp"
 #include "messages/node_sessions.hpp"
 #include "troupe/entry.hpp"
 
@@ -14,7 +15,8 @@ class held_blocks {
 public:
   [[nodiscard]] bool empty() const { return blocks_.empty(); }
   [[nodiscard]] std::uint64_t count() const { return count_; }
-  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  /// Returns the `memory_bytes` of all blocks.
+  [[nodiscard]] std::size_t bytes() const { return bytes_ + blocks_.size() * operation_cost_bytes; }
   [[nodiscard]] const entry_block& front() const { return blocks_.front().block; }
   [[nodiscard]] bool has_requests_first() const { return blocks_.front().has_requests; }
   [[nodiscard]] bool is_first_resent() const { return blocks_.front().is_resent; }

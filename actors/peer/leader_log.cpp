@@ -49,7 +49,7 @@ bool leader_log::append_evaluated(const raft_event::evaluated& event) {
 void leader_log::append_at(entry_block block, std::int64_t time) {
   holds_configuration_ = holds_configuration_ && first_entry(block).kind != entry_kind::configuration;
   const auto batch = entry_batch::stamp(std::move(block), peer_.term(), peer_.log.last_index().next(), time);
-  uncommitted_bytes_ += uncommitted_.emplace_back(batch.last(), batch.size_bytes()).second;
+  uncommitted_bytes_ += uncommitted_.emplace_back(batch.last(), memory_bytes(batch)).second;
   peer_.append(batch);
   appended_at_ = peer_.now;
 }
@@ -62,7 +62,7 @@ void leader_log::forget_committed() {
 // A block that is alone always fits.
 bool leader_log::fits(std::size_t held_bytes, const entry_block& block) const {
   const auto open_bytes = uncommitted_bytes_ + held_bytes;
-  return open_bytes == 0 || open_bytes + block.payload.size() <= peer_.options.limits.uncommitted_bytes;
+  return open_bytes == 0 || open_bytes + memory_bytes(block) <= peer_.options.limits.uncommitted_bytes;
 }
 
 } // namespace troupe

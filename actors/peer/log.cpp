@@ -1,5 +1,6 @@
 #include "actors/peer/log.hpp"
 
+#include "actors/peer/entry_memory.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -22,7 +23,7 @@ raft_log::raft_log(const recovered_group& recovered)
     : base_{recovered.start.before}, runs_{recovered.terms}, window_{recovered.tail.begin(), recovered.tail.end()},
       last_{std::max(recovered.last, base_.index)}, last_time_{recovered.start.time} {
   for (const auto& batch : window_) {
-    window_bytes_ += batch.size_bytes();
+    window_bytes_ += memory_bytes(batch);
     last_time_ = std::max(last_time_, batch.leader_time());
   }
   TROUPE_ASSERT(window_.empty() || window_.back().last() == last_, "the recovered tail ends where the log ends");
@@ -50,7 +51,7 @@ void raft_log::append(entry_batch batch) {
     runs_.push_back({batch.first(), batch.term()});
   last_ = batch.last();
   last_time_ = std::max(last_time_, batch.leader_time());
-  window_bytes_ += batch.size_bytes();
+  window_bytes_ += memory_bytes(batch);
   window_.push_back(std::move(batch));
 }
 
@@ -60,13 +61,13 @@ void raft_log::truncate_from(log_index from) {
   while (!runs_.empty() && runs_.back().first >= from)
     runs_.pop_back();
   while (!window_.empty() && window_.back().first() >= from) {
-    window_bytes_ -= window_.back().size_bytes();
+    window_bytes_ -= memory_bytes(window_.back());
     window_.pop_back();
   }
   if (!window_.empty() && window_.back().last() >= from) {
-    window_bytes_ -= window_.back().size_bytes();
+    window_bytes_ -= memory_bytes(window_.back());
     window_.back() = window_.back().slice(window_.back().first(), last_);
-    window_bytes_ += window_.back().size_bytes();
+    window_bytes_ += memory_bytes(window_.back());
   }
 }
 
@@ -77,13 +78,13 @@ void raft_log::forget_up_to(log_position base) {
                     + ".." + std::to_string(last_.value()));
   const auto first = base.index.next();
   while (!window_.empty() && window_.front().first() < first) {
-    window_bytes_ -= window_.front().size_bytes();
+    window_bytes_ -= memory_bytes(window_.front());
     if (window_.front().last() < first) {
       window_.pop_front();
       continue;
     }
     window_.front() = window_.front().slice(first, window_.front().last());
-    window_bytes_ += window_.front().size_bytes();
+    window_bytes_ += memory_bytes(window_.front());
   }
   const auto kept = std::find_if(runs_.rbegin(), runs_.rend(), [&](const term_run& run) { return run.first <= first; });
   runs_.erase(runs_.begin(), kept == runs_.rend() ? runs_.begin() : std::prev(kept.base()));
@@ -136,7 +137,7 @@ std::vector<entry_batch> raft_log::entries(log_index from, log_index to, std::si
 
 void raft_log::trim(std::size_t max_bytes, log_index keep_from) {
   while (window_bytes_ > max_bytes && window_.front().last() < keep_from) {
-    window_bytes_ -= window_.front().size_bytes();
+    window_bytes_ -= memory_bytes(window_.front());
     window_.pop_front();
   }
 }

@@ -4,6 +4,7 @@
 #include "actors/logging.hpp"
 #include "actors/replicator/replicator.hpp"
 #include "messages/node_events.hpp"
+#include "messages/wire.hpp"
 
 #include <caf/forwarding_actor_proxy.hpp>
 
@@ -86,6 +87,17 @@ return state; },
             on<level_report>(),
             on<level_promised>(),
             [this](const watch_peer& m) { add_subscriber(m.subscriber); },
+            [this](const subscribe_to_leadership& m) { add_listener(m.listener); },
+            [this](read_barrier) {
+              auto asker = barriers_[++last_asker_] = make_response_promise<barrier_reply>();
+              step(barrier_asked{{address_of(this), last_asker_}});
+              return asker;
+            },
+            [](submission_accepted) {},
+            [this](const submission_answered& m) {
+              end_barrier(m.number, {{}, log_index{wire_reader{m.answers->bytes}.take<std::uint64_t>()}});
+            },
+            [this](submission_refused m) { end_barrier(m.number, {m.why}); },
             [this](visit_machines& m) {
               if (m.sheds_log_window)
                 core_->shed_log_window();
@@ -118,7 +130,10 @@ return state; },
     core_.reset();
     askers_.clear();
     level_askers_.clear();
+    while (!barriers_.empty())
+      end_barrier(barriers_.begin()->first, {refusal::stopped});
     subscribers_.clear();
+    listeners_.clear();
     courier_ = nullptr;
     links_ = nullptr;
     parts_ = {};
@@ -136,7 +151,7 @@ private:
     const auto now = clock().now();
     core_->set_wall_time(wall, before, now);
     auto out = core_->step(event, now);
-    if (!subscribers_.empty())
+    if (!subscribers_.empty() || !listeners_.empty())
       notify_subscribers(now);
     carry_out_all(out.actions);
     return out;
@@ -154,9 +169,14 @@ private:
   }
 
   void notify_subscribers(instant now) {
-    if (const auto key = core_->key_of_news(now); std::exchange(notified_, key) != key)
-      for (const auto& each : subscribers_)
-        send(each, core_->news(now));
+    if (const auto key = core_->key_of_news(now); std::exchange(notified_, key) == key)
+      return;
+    const auto before = std::exchange(news_, core_->news(now));
+    for (const auto& each : subscribers_)
+      send(each, news_);
+    if (news_.changes_leadership(before))
+      for (const auto& each : listeners_)
+        send(each, news_.leadership);
   }
 
   void add_subscriber(const peer_subscriber& subscriber) {
@@ -164,6 +184,19 @@ private:
     notify_subscribers(now);
     monitor(subscribers_.emplace_back(subscriber));
     send(subscriber, core_->news(now));
+  }
+
+  void add_listener(const leadership_actor& listener) {
+    if (!listener)
+      return;
+    notify_subscribers(clock().now());
+    monitor(listeners_.emplace_back(listener));
+    send(listener, news_.leadership);
+  }
+
+  void end_barrier(std::uint64_t number, barrier_reply reply) {
+    if (auto found = barriers_.extract(number))
+      found.mapped().deliver(reply);
   }
 
   peer_impl& introduce(const std::map<peer_id, raft_actor>& handles) {
@@ -232,6 +265,7 @@ events_.note(line.what, clock().now());
   void note_end(const caf::down_msg& m) {
     const auto is_it = [&](const auto& part) { return part.address() == m.source; };
     std::erase_if(subscribers_, is_it);
+    std::erase_if(listeners_, is_it);
     for (const auto& [id, replicator] : replicators_)
       if (is_it(replicator))
         return static_cast<void>(step(raft_event::restart_replicator{id}));
@@ -267,10 +301,13 @@ events_.note(line.what, clock().now());
   members_listener links_;
   std::map<std::uint64_t, caf::typed_response_promise<change_outcome>> askers_;
   std::map<std::uint64_t, caf::typed_response_promise<level_outcome>> level_askers_;
+  std::map<std::uint64_t, caf::typed_response_promise<barrier_reply>> barriers_;
   effects_listener courier_;
   recent_events events_;
   std::vector<peer_subscriber> subscribers_;
-  peer_core::news_key notified_; ///< Of what they have received last.
+  std::vector<leadership_actor> listeners_;
+  peer_news news_; ///< The last that they were notified of.
+  peer_core::news_key notified_;
   std::uint64_t last_asker_ = 0;
   caf::error end_reason_ = caf::exit_reason::user_shutdown;
 };

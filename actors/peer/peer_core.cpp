@@ -167,6 +167,14 @@ void peer_core::handle(const ask_read_index& request) {
   handle(std::move(batch));
 }
 
+// Each barrier has a request of its own. A round that was under way before it came proves nothing for it.
+void peer_core::handle(barrier_asked asked) {
+  handle(client_batch{.who = std::move(asked.who),
+                      .what = operation::query,
+                      .block = single_entry(entry_kind::no_op),
+                      .is_barrier = true});
+}
+
 // -- links and replicators -------------------------------------------------------------------------------------------
 
 void peer_core::handle(const member_introduced& member) {
@@ -417,9 +425,15 @@ void peer_core::watch_evaluation(duration late) {
     run_raft(hand_over{nobody});
 }
 
+// An early offer is never kept: it would pass later, and the log would then lose commands that the state lacks.
 void peer_core::handle(const take_snapshot& offer) {
-  if (offer.index <= feed_.fed_index())
-    snapshots_.handle(offer);
+  if (offer.index <= feed_.delivered_index())
+    return snapshots_.handle(offer);
+  if (peer_.now < logs_offer_at_)
+    return;
+  logs_offer_at_ = peer_.now + std::chrono::seconds{1};
+  peer_.log(fact::weight::warn, "event=snapshot_offer_ignored index=", offer.index,
+            " delivered=", feed_.delivered_index(), " remedy=\"offer the index of the last handled command\"");
 }
 
 void peer_core::handle(const snapshot_written& report) {

@@ -48,6 +48,11 @@ struct level_asked {
   feature_level level;
 };
 
+/// `who` receives the replies of a submitted query. See `answer_queries::is_barrier`.
+struct barrier_asked {
+  awaiting who;
+};
+
 class peer_core {
 public:
   peer_core(const peer_core_parts& parts, instant now);
@@ -108,6 +113,7 @@ private:
   void handle(level_asked asked);
 
   void handle(client_batch&& batch);
+  void handle(barrier_asked asked);
   void handle(session_answers&& answers) { session_.handle(std::move(answers)); }
   void handle(const start& request) { peer_.out.started = requests_.handle(request); }
   void handle(keep_operations event) { requests_.handle(event); }
@@ -195,6 +201,7 @@ private:
   clock_warnings clock_warnings_;
   latency_meter latencies_;
 
+  instant logs_offer_at_{}; ///< When the next early offer of a snapshot may be logged.
   std::string waits_for_; ///< Why its cluster is not founded yet.
   bool is_flush_due_ = false;
   instant timer_due_ = instant::max();

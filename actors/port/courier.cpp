@@ -1,9 +1,10 @@
 #include "actors/port/courier.hpp"
 
-#include "actors/link/log_throttle.hpp"
+#include "actors/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/escaped_exception.hpp"
+#include "actors/loop/stray_messages.hpp"
 
 #include <deque>
 
@@ -22,7 +23,7 @@ public:
   caf::behavior make_behavior() override {
     monitor(peer_);
     set_down_handler([this](const caf::down_msg&) { quit(caf::exit_reason::user_shutdown); });
-    set_default_handler(caf::drop); // A receiver may reply after its time.
+    set_default_handler(drop_stray_message); // A receiver may reply after its time.
     set_error_handler([](caf::scheduled_actor*, caf::error&) {});
     caf::anon_send(peer_, set_courier{caf::actor_cast<effects_listener>(this)});
     return {[this](const effects_due& m) {

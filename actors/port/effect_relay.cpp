@@ -1,10 +1,11 @@
 #include "actors/port/effect_relay.hpp"
 
 #include "actors/applier/effect_queue.hpp"
-#include "actors/link/log_throttle.hpp"
+#include "actors/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/escaped_exception.hpp"
+#include "actors/loop/stray_messages.hpp"
 
 #include <exception>
 #include <map>
@@ -30,7 +31,7 @@ public:
       if (m.source == peer_.address())
         quit(caf::exit_reason::user_shutdown);
     });
-    set_default_handler(caf::drop); // Watchers know this actor as their sender.
+    set_default_handler(drop_stray_message); // Watchers know this actor as their sender.
     set_error_handler([](caf::scheduled_actor*, caf::error&) {});
     return {[this](const effect_receiver& m) { add_watcher(m); }};
   }

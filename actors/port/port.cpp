@@ -43,7 +43,6 @@ public:
     set_down_handler([this](const caf::down_msg& m) {
       if (m.source == peer_.address())
         lose_peer();
-      std::erase_if(watchers_, [&](const auto& each) { return each.owner.address() == m.source; });
       if (senders_ && senders_->knows(m.source.get()))
         note_exit(m);
     });
@@ -121,6 +120,7 @@ private:
           submit_notices();
           notify_watchers(std::move(m));
         },
+        [](operations_due) {},
         [this](notices_due) {
           are_notices_paused_ = false;
           submit_notices();
@@ -356,8 +356,6 @@ private:
     if (news_)
       call_back(watcher.then, std::as_const(news_->leadership));
     subscribe();
-    if (watcher.owner)
-      monitor(watcher.owner);
     watchers_.push_back(std::move(watcher));
   }
 

@@ -76,17 +76,20 @@ struct command_list {
 /// The port calls it with the present leadership, and then at each change.
 struct leadership_callback {
   std::function<void(const leadership_change&)> then;
-  leadership_actor owner = {}; ///< If not null, the calls end when this actor does.
 };
 
 /// A port may submit the notices for monitors again.
 struct notices_due {};
 
+/// A port looks for operations that are past their deadline.
+struct operations_due {};
+
 /// A port, as a managed node sees it.
 using node_port_actor =
     port_actor::extend<caf::reacts_to<call>, caf::reacts_to<command_list>, caf::reacts_to<submission_accepted>,
                        caf::reacts_to<submission_answered>, caf::reacts_to<submission_refused>,
-                       caf::reacts_to<leadership_callback>, caf::reacts_to<peer_news>, caf::reacts_to<notices_due>>;
+                       caf::reacts_to<leadership_callback>, caf::reacts_to<peer_news>, caf::reacts_to<notices_due>,
+                       caf::reacts_to<operations_due>>;
 
 /// Executes the output of a gate of the actor `self`, which must step the gate with `stop_peer` at its end.
 template <class Actor>
@@ -121,5 +124,6 @@ struct port_program {
 
 TROUPE_LOCAL_MESSAGE(call)
 TROUPE_LOCAL_MESSAGE(notices_due)
+TROUPE_LOCAL_MESSAGE(operations_due)
 TROUPE_LOCAL_MESSAGE(command_list)
 TROUPE_LOCAL_MESSAGE(leadership_callback)

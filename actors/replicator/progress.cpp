@@ -109,6 +109,7 @@ void progress::handle(const append_reply& reply) {
     note_refusal(reply, *sent);
   }
   hear(sent, reply.read_round, reply.times);
+  out_.heard->applied = reply.applied;
 }
 
 // What a success proves holds for the rest of the term, however late it comes.

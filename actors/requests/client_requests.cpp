@@ -110,7 +110,7 @@ bool client_requests::has_just_met_full_disk() {
 // That this peer does not lead, or that the block never fits, is said rather than "busy".
 std::optional<refusal> client_requests::propose(const entry_block& block) {
   const auto& limits = options_.limits;
-  const auto bytes = block.payload.size();
+  const auto bytes = memory_bytes(block);
   if (has_just_met_full_disk() && (peer_.are_commands_resent || has_header(block)))
     return refusal::no_leader;
   if (peer_.core.is_leader() && proposed_bytes(block) <= limits.proposal_bytes
@@ -181,7 +181,7 @@ void client_requests::handle(const raft_output& out) {
   }
   for (const auto& read : out.confirmed_reads) {
     if (auto batch = take_read(read.ticket); !batch.asks_for_index) {
-      peer_.emit(answer_queries{read.at, std::move(batch.who), std::move(batch.block), peer_.log_time()});
+      peer_.emit(answer_queries{read.at, std::move(batch.who), std::move(batch.block), peer_.log_time(), batch.is_barrier});
     } else {
       answer_list position;
       wire_writer{position.bytes}.put(peer_.state.term().value()).put(read.at.value());

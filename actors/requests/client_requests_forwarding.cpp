@@ -6,6 +6,17 @@
 
 namespace troupe {
 
+namespace {
+
+/// Returns the entry that a leader names in its reply to an index request.
+std::optional<log_position> decode_read_index(std::string_view answer) {
+  wire_reader in{answer};
+  const log_position entry{term_number{in.take<std::uint64_t>()}, log_index{in.take<std::uint64_t>()}};
+  return in.complete() ? std::optional{entry} : std::nullopt;
+}
+
+} // namespace
+
 void client_requests::forward_to_leader(client_batch batch) {
   if (batch.bytes() > options_.limits.proposal_bytes)
     return refuse(batch.who, refusal::too_large);
@@ -43,10 +54,9 @@ std::optional<raft_event::committed> client_requests::handle(forward_reply reply
     index_took_ = std::min(peer_.now - *asked->index_asked_at, options_.times.election_timeout_max);
   if (asked != nullptr && asked->index_asked_at && asked->is_read_here) {
     reply.number = asked->number;
-    if (wire_reader in{reply.answers}; reply.refused == 0) {
-      const log_position entry{term_number{in.take<std::uint64_t>()}, log_index{in.take<std::uint64_t>()}};
-      committed = {entry, in.complete() ? *asked->index_asked_at : instant{}};
-      asked->index = in.complete() ? std::optional{entry.index} : std::nullopt;
+    if (const auto entry = decode_read_index(reply.answers); reply.refused == 0) {
+      committed = {entry.value_or(log_position{}), entry ? *asked->index_asked_at : instant{}};
+      asked->index = entry ? std::optional{entry->index} : std::nullopt;
       asked->index_came_at = peer_.now;
       if (TROUPE_MUTANT(read_joins_earlier_request))
         std::prev(forwarded_.end())->index = asked->index;
@@ -71,6 +81,12 @@ void client_requests::take_answers(forward_reply& reply) {
     if (why == refusal::uncertain)
       refuse(forwarded_.take_refused_before(*batch), refusal::no_leader);
     refuse(batch->who, why);
+    forwarded_.erase(*batch);
+  } else if (batch->is_barrier) {
+    if (const auto entry = decode_read_index(reply.answers))
+      peer_.emit(answer_queries{entry->index, batch->who, {}, peer_.log_time(), true});
+    else
+      refuse(batch->who, refusal::not_ready);
     forwarded_.erase(*batch);
   } else {
     refuse(forwarded_.take_refused_before(*batch), refusal::no_leader);

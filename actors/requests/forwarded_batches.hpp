@@ -17,6 +17,7 @@ struct client_batch {
   read_policy reads = {};
   bool asks_for_index = false;    ///< A follower wants only the read index.
   term_number follower_term = {}; ///< See `forwarded::index_request`.
+  bool is_barrier = false;        ///< A read that only this node's applier may answer. Its block is an index request.
 
   [[nodiscard]] std::size_t bytes() const { return block.payload.size(); }
   [[nodiscard]] bool reads_locally() const {

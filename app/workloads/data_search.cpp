@@ -1,6 +1,6 @@
 #include "app/workloads/data_search.hpp"
 
-#include "stage/checkers/linearizability.hpp"
+#include "troupe/linearizability.hpp"
 
 #include <algorithm>
 #include <set>

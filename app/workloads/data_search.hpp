@@ -4,7 +4,7 @@
 #pragma once
 
 #include "app/workloads/data_request.hpp"
-#include "stage/checkers/history.hpp"
+#include "troupe/history.hpp"
 
 #include <cstddef>
 #include <cstdint>

@@ -42,6 +42,9 @@ struct submit {
 
 /// The bare service. It gets each committed command in order, once per start of the peer. Snapshots that replace
 /// commands come in the same stream. The peer sends more only as the service catches up, so its mailbox stays bounded.
+///
+/// A value or an error for a command means "handled", and the peer logs the error. An exception, a missing handler, or
+/// an error for a snapshot is a fatal failure of the peer.
 using service_actor = caf::typed_actor<caf::reacts_to<applied_command>, caf::reacts_to<installed_snapshot>>;
 
 /// Starts a peer, which sends nothing before this message. Peers need each other's handles, so pass here those that did
@@ -62,6 +65,22 @@ using port_actor = caf::typed_actor<caf::replies_to<carry_out>::with<outcome>, c
 
 /// Receives each change of a node's leader, role or members.
 using leadership_actor = caf::typed_actor<caf::reacts_to<leadership_change>>;
+
+/// `listener` receives the present leadership, and then each change, until it or the peer ends. The last one has the
+/// role "stopped". A change may overtake commands that were committed before it.
+struct subscribe_to_leadership {
+  leadership_actor listener;
+};
+
+/// What a service may ask of its peer besides `peer_handle`. The barrier waits for the service, so the service must not
+/// block on it: use `request(...).then(...)`, and not `await` or `receive`.
+using peer_controls =
+    caf::typed_actor<caf::replies_to<read_barrier>::with<barrier_reply>, caf::reacts_to<subscribe_to_leadership>>;
+
+/// Returns the controls of a peer from `make` or from a `scripted_cluster`.
+[[nodiscard]] inline peer_controls controls_of(const peer_handle& peer) {
+  return caf::actor_cast<peer_controls>(peer);
+}
 
 } // namespace troupe
 
@@ -93,3 +112,6 @@ TROUPE_LOCAL_MESSAGE(carry_out)
 TROUPE_LOCAL_MESSAGE(look_up)
 TROUPE_LOCAL_MESSAGE(outcome)
 TROUPE_LOCAL_MESSAGE(leadership_change)
+TROUPE_LOCAL_MESSAGE(subscribe_to_leadership)
+TROUPE_LOCAL_MESSAGE(read_barrier)
+TROUPE_LOCAL_MESSAGE(barrier_reply)

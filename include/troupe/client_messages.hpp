@@ -217,6 +217,10 @@ struct peer_state {
   bool snapshot_lacks_memory = false;
   /// It leads, and refuses commands until effects are acknowledged (`peer_options::effect_bytes`).
   bool has_too_many_effects = false;
+  /// How long the oldest committed entry that it has not applied has waited. 0 if there is none.
+  duration apply_wait = {};
+  /// At the leader: the followers that lack entries which they have acknowledged, as after a revert of their machine.
+  std::vector<peer_id> rolled_back = {};
 
   TROUPE_RELEASED_FIELDS(id, role, term, is_leader, leader, commit, applied, last, log_start, snapshot, snapshot_bytes,
                          is_disk_full, has_say, followers, stale_replies_dropped, elections_started, leader_changes,
@@ -248,7 +252,8 @@ struct lost_request {
 /// Stops a peer for good: it says nothing more, its actors end, its files are closed (the course's Kill()).
 struct stop_peer {};
 
-/// A committed command (the course's ApplyMsg). It comes once per start of the peer, in order. Indices skip only no-ops.
+/// A committed command (the course's ApplyMsg). It comes once per start of the peer, in order.
+/// Indices have gaps: Raft's own entries, such as no-ops and changes of members, are not delivered.
 struct applied_command {
   peer_id peer; ///< Whose service this is.
   log_index index;
@@ -256,7 +261,7 @@ struct applied_command {
   shared_bytes command;
 };
 
-/// A state that replaces everything delivered so far: the next command has index `index + 1`. It comes in order with
+/// A state that replaces everything delivered so far: the next command has a higher index. It comes in order with
 /// the commands. It comes first after a restart, if the peer has a snapshot. It also comes when a leader sends one to a
 /// peer that is too far behind.
 struct installed_snapshot {
@@ -269,10 +274,21 @@ struct installed_snapshot {
 /// The bare service reports that `state` includes every command up to `index` (the course's Snapshot()). The peer
 /// stores it as its snapshot and drops its log up to there. Deliveries go on meanwhile. Ignored if `index` is not after
 /// the newest snapshot, or was not delivered yet. While one snapshot is being written, only the newest further one
-/// waits.
+/// waits. Commands in the service's mailbox count as delivered, so offer only an index that you have handled.
 struct take_snapshot {
   log_index index;
   shared_bytes state;
+};
+
+/// Requests a linearizable read, at the leader or a follower. It writes nothing to the log. See `controls_of`.
+struct read_barrier {};
+
+/// Answers `read_barrier`, within about `peer_options::client_deadline`.
+struct barrier_reply {
+  /// If empty, the service has handled every command that was committed before the request.
+  /// Otherwise its state may be stale: try again, or at another peer.
+  std::optional<refusal> refused;
+  log_index index = {}; ///< Of the last command or snapshot that the service has handled. 0 if there is none.
 };
 
 /// One command, for a port: it goes through the log, and its outcome is the state machine's answer.

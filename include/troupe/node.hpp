@@ -1,6 +1,6 @@
 /// \file
 /// The managed interface: a whole durable node of a cluster in your process. Give it a state machine; submit commands
-/// and ask queries; that is all. docs/embedding.md begins with it. Includes no CAF.
+/// and ask queries; that is all. Includes no CAF. docs/develop/library.md compares the interfaces.
 ///
 ///     troupe::node_config config;
 ///     config.id = troupe::peer_id{1};

@@ -1,7 +1,7 @@
 /// \file
 /// The bare interface: one Raft peer in your actor system (the course's Make, Start, GetState and Kill). You may supply
-/// the transport and the store. docs/embedding.md has examples. Most users want a whole durable node instead: node.hpp.
-/// durable_peer.hpp has this interface across hosts, with Troupe's own transport and store.
+/// the transport and the store. docs/develop/bare-peer.md has examples.
+/// "Choose an interface" in docs/develop/library.md tells who needs this header, and who needs another.
 #pragma once
 
 #include "troupe/actors.hpp"

@@ -40,6 +40,9 @@ struct timing {
 };
 
 /// Bounds of one peer. What exceeds one is refused at once, with an error of its own.
+///
+/// `uncommitted_bytes`, `log_window_bytes` and `apply_backlog_bytes` bound memory. So each batch of entries counts
+/// `operation_cost_bytes` more than its encoding. In the applier's backlog, each entry does.
 struct bounds {
   /// Entries a leader has accepted and not yet committed.
   std::size_t uncommitted_bytes = std::size_t{64} << 20;

@@ -11,6 +11,7 @@
 #include "troupe/types.hpp"
 
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 namespace troupe {
@@ -120,6 +121,8 @@ struct append_reply {
   /// If not 0, identifies a loss that the follower considers unrepaired. Its earlier acknowledgements no longer count.
   std::uint64_t lost = 0;
   follower_times times = {};
+  /// The last entry that the follower has applied. Nothing if its release or its transport does not carry that.
+  std::optional<log_index> applied = {};
 
   TROUPE_RELEASED_FIELDS(about, incarnation, number, read_round, success, match, last, conflict, is_full, lost)
 };

@@ -1,4 +1,4 @@
-#include "stage/checkers/call_order.hpp"
+#include "troupe/call_order.hpp"
 
 #include "troupe/assert.hpp"
 

@@ -2,7 +2,7 @@
 /// Keeps what clients did to some keys, for a search in it.
 #pragma once
 
-#include "stage/checkers/history.hpp"
+#include "troupe/history.hpp"
 #include "stage/checkers/register_model.hpp"
 
 #include <cstddef>

@@ -7,7 +7,7 @@
 /// linearizability.hpp: what is not committed yet must not be seen either.
 #pragma once
 
-#include "stage/checkers/history.hpp"
+#include "troupe/history.hpp"
 #include "stage/checkers/register_model.hpp"
 #include "troupe/types.hpp"
 

@@ -21,7 +21,7 @@
 #pragma once
 
 #include "messages/memory_account.hpp"
-#include "stage/checkers/history.hpp"
+#include "troupe/history.hpp"
 #include "stage/engine/verdict.hpp"
 #include "troupe/client_messages.hpp"
 #include "troupe/monitors.hpp"

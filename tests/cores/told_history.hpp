@@ -4,7 +4,7 @@
 
 #include "stage/checkers/key_history.hpp"
 #include "stage/checkers/key_oracle.hpp"
-#include "stage/checkers/linearizability.hpp"
+#include "troupe/linearizability.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 #include "tests/labs/kv_service.hpp"
 
-#include "stage/checkers/linearizability.hpp"
+#include "troupe/linearizability.hpp"
 #include "tests/app/resp_text.hpp"
 
 #include <algorithm>

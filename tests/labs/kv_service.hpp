@@ -3,7 +3,7 @@
 #pragma once
 
 #include "app/workloads/served/simulated_nodes.hpp"
-#include "stage/checkers/history.hpp"
+#include "troupe/history.hpp"
 #include "stage/checkers/register_model.hpp"
 #include "stage/cluster/node.hpp"
 #include "stage/network/network.hpp"

@@ -1,4 +1,4 @@
-#include "actors/link/log_throttle.hpp"
+#include "actors/log_throttle.hpp"
 
 #include <doctest/doctest.h>
 

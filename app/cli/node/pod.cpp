@@ -1,6 +1,6 @@
 #include "app/cli/node/pod.hpp"
 
-#include "actors/link/log_throttle.hpp"
+#include "actors/log_throttle.hpp"
 #include "actors/link/socket.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"

@@ -4,7 +4,7 @@
 #include "app/store/store.hpp"
 #include "stage/checkers/key_history.hpp"
 #include "stage/checkers/key_oracle.hpp"
-#include "stage/checkers/linearizability.hpp"
+#include "troupe/linearizability.hpp"
 #include "stage/checkers/register_model.hpp"
 #include "troupe/assert.hpp"
 

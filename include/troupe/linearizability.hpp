@@ -5,10 +5,12 @@
 /// The search of Wing and Gong (Testing and verifying concurrent objects, 1993), which tries orders depth first, with
 /// Lowe's cache (Testing for linearizability, 2017): once a set of calls has led to a state, no other order of the same
 /// calls to the same state is looked into. It knows what clients saw and nothing else, so it shares no mistake with who
-/// watches the log (key_oracle.hpp). Linearizability is local: a history of many keys is as good as that of each.
+/// watches the log. Linearizability is local: a history of many keys is as good as that of each.
+///
+/// Link to `troupe::stage`, and call `linearize`. Only the verdict `yes` is a pass. examples/kv_service has a model.
 #pragma once
 
-#include "stage/checkers/call_order.hpp"
+#include "troupe/call_order.hpp"
 
 #include <concepts>
 #include <functional>

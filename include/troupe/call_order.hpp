@@ -3,7 +3,7 @@
 /// nothing of what calls mean.
 #pragma once
 
-#include "stage/checkers/history.hpp"
+#include "troupe/history.hpp"
 
 #include <cstddef>
 #include <optional>

@@ -1,0 +1,59 @@
+#include "actors/node_calls.hpp"
+
+#include "actors/link/tickets.hpp"
+#include "messages/library_names.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <utility>
+
+namespace troupe {
+
+peer_id await_leader(const peer_actor& peer, duration timeout, peer_id other_than) {
+  const auto began = std::chrono::steady_clock::now();
+  const caf::scoped_actor self{peer.home_system()};
+  self->monitor(peer);
+  self->send(peer, subscribe_to_leadership{caf::actor_cast<leadership_actor>(self)});
+  peer_id leader;
+  bool is_over = false;
+  const auto take = [&](const leadership_change& m) { leader = m.leader != other_than ? m.leader : nobody; };
+  const auto end = [&](const caf::down_msg&) { is_over = true; };
+  self->receive(take, end); // The present leadership counts, however short the timeout is.
+  const auto left = [&] { return timeout - (std::chrono::steady_clock::now() - began); };
+  while (leader == nobody && !is_over && timeout > duration::zero() && left() > duration::zero())
+    self->receive(
+        take, end, caf::after(std::min<duration>(left(), std::chrono::hours{1})) >> [] {});
+  self->demonitor(peer.address()); // Otherwise the peer keeps this actor's memory until it ends.
+  return leader;
+}
+
+change_result transfer_leadership(const peer_actor& peer, const node_config& config, peer_id to) {
+  const caf::scoped_actor self{peer.home_system()};
+  std::string why_not = "the node has stopped";
+  self->request(peer, caf::infinite, hand_over{to})
+      .receive([&](std::string& words) { why_not = std::move(words); }, [](const caf::error&) {});
+  if (!why_not.empty())
+    return {change_result::kind::not_done, with_library_names(why_not)};
+  const auto next = await_leader(peer, config.options.client_deadline, config.id);
+  if (next == nobody)
+    return {change_result::kind::unknown, "no other node has taken over in time"};
+  if (to != nobody && next != to)
+    return {change_result::kind::unknown, node_name(next) + " has taken over instead"};
+  return {change_result::kind::done};
+}
+
+change_result change_members_at(const node_actor& node, const node_config& config, const member_change& change) {
+  const auto prepared = prepare(change, config.insecure || config.tls == tls_mode::require);
+  if (!prepared.wrong.empty())
+    return {change_result::kind::not_done, with_library_names(prepared.wrong)};
+  const caf::scoped_actor self{node.home_system()};
+  change_result result{change_result::kind::unknown, "the node has stopped"};
+  self->request(node, caf::infinite, prepared.request)
+      .receive([&](const change_outcome& outcome) { result = prepared.result_of(outcome, config.cluster); },
+               [](const caf::error&) {});
+  result.why = with_library_names(std::move(result.why));
+  return result;
+}
+
+} // namespace troupe
