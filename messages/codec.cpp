@@ -21,10 +21,13 @@
 //   append_entries  confirmed u64 | log time i64 | clock error i64 | lease in nanoseconds u32, unless zero
 //   append_reply    stamp u64 | wall i64 | lease in nanoseconds u32, unless zero
 //
+// `encode_with_applied` also adds `applied u64` to an append_reply, before its times, if that index is known.
+//
 // Only append_entries, install_snapshot and forward have a tail.
 #include "troupe/message_codec.hpp"
 
 #include "messages/envelope_codec.hpp"
+#include "messages/link_codec.hpp"
 #include "messages/wire.hpp"
 #include "troupe/assert.hpp"
 #include "troupe/peer_options.hpp"
@@ -101,6 +104,13 @@ bool is_time(std::int64_t time) {
 void put_lease(wire_writer& out, duration lease) {
   if (lease > duration::zero())
     out.put(static_cast<std::uint32_t>(std::min(lease, longest_read_lease) / std::chrono::nanoseconds{1}));
+}
+
+void put_times(wire_writer& out, const follower_times& times) {
+  if (times == follower_times{})
+    return;
+  put_time(out.put(times.stamp), times.wall);
+  put_lease(out, times.lease);
 }
 
 /// Reads the lease behind the times, if there is one. Returns false if it is malformed.
@@ -219,7 +229,10 @@ decoded decode_append_reply(const envelope& about, wire_reader in) {
   m.conflict = take_position(in);
   m.is_full = in.flag();
   m.lost = in.take<std::uint64_t>();
-  const bool sane = in_range(m.match) && in_range(m.last) && in_range(m.conflict.term) && in_range(m.conflict.index);
+  if (in.left() == 8 || in.left() >= 8 + 16) // The times alone take 0, 16 or 20 bytes.
+    m.applied = log_index{in.take<std::uint64_t>()};
+  const bool sane = in_range(m.match) && in_range(m.last) && in_range(m.conflict.term) && in_range(m.conflict.index)
+      && in_range(m.applied.value_or(log_index{}));
   if (!take_times(in, m.times) || !in.complete() || !sane)
     return std::nullopt;
   return m;
@@ -425,10 +438,17 @@ encoded_message encode_with_times(const append_entries& m) {
 
 encoded_message encode_with_times(const append_reply& m) {
   auto message = encode(m);
-  if (wire_writer out{message.head}; m.times != follower_times{}) {
-    put_time(out.put(m.times.stamp), m.times.wall);
-    put_lease(out, m.times.lease);
-  }
+  wire_writer out{message.head};
+  put_times(out, m.times);
+  return message;
+}
+
+encoded_message encode_with_applied(const append_reply& reply) {
+  auto message = encode(reply);
+  wire_writer out{message.head};
+  if (reply.applied)
+    out.put(reply.applied->value());
+  put_times(out, reply.times);
   return message;
 }
 

@@ -8,6 +8,7 @@
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/loop_actor.hpp"
+#include "messages/link_codec.hpp"
 #include "messages/wire.hpp"
 #include "troupe/assert.hpp"
 
@@ -109,7 +110,9 @@ private:
   bool pass_on(const Message& m) {
     if (progress_ != progress::up)
       return false;
-    auto message = link_->version >= levels_protocol_version ? encode_with_times(m) : encode(m);
+    auto message = link_->version >= applied_protocol_version ? encode_with_applied(m)
+        : link_->version >= levels_protocol_version           ? encode_with_times(m)
+                                                              : encode(m);
     if (!has_room(message))
       return false;
     ++traffic_.messages;

@@ -28,11 +28,13 @@ enum class link_role : std::uint8_t {
 inline constexpr std::uint32_t hello_magic = 0x4c505254; // "TRPL" on the wire
 /// The newest and oldest protocol versions of this release. A node dials with the newest, and answers in the caller's
 /// version. If the other end refuses a version, the node retries with the one before.
-inline constexpr std::uint16_t protocol_version = 4;
+inline constexpr std::uint16_t protocol_version = 5;
 /// From this version on a node understands configuration entries.
 inline constexpr std::uint16_t members_protocol_version = 3;
 /// From this version on a node reports its feature levels, and messages carry times.
 inline constexpr std::uint16_t levels_protocol_version = 4;
+/// From this version on an `append_reply` carries the applied index.
+inline constexpr std::uint16_t applied_protocol_version = 5;
 inline constexpr std::uint16_t oldest_protocol_version = 1;
 
 [[nodiscard]] constexpr bool is_spoken(std::uint16_t version) {

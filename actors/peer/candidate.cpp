@@ -48,13 +48,22 @@ void candidate::ask_for_votes() {
 }
 
 // A vote is cast in the candidate's term. A pre-vote is answered in whatever term the voter has.
+//
+// A vote that comes during the next pre-vote still counts, because the term is the same. For example, the voter's sync
+// takes 2 s, and the candidate's timer fires after 1 s. Without this rule, every vote would come too late.
 next_role candidate::handle(const vote_reply& reply) {
   const auto from = reply.about.from;
+  const bool counts = peer_.members().is_voter(from) && peer_.history.hears(from) && !peer_.rolled_back.contains(from);
+  if (counts && open_ && !reply.pre_vote && reply.round == open_->round && reply.about.term == peer_.term()
+      && !TROUPE_MUTANT(late_votes_dropped)) {
+    open_->votes.record(from, reply.granted);
+    return open_->votes.is_won(peer_.members()) ? next_role{next_role::leader, cause_} : next_role{};
+  }
   const bool is_current =
       reply.pre_vote == is_pre_vote_ && reply.round == round_ && (is_pre_vote_ || reply.about.term == peer_.term());
   if (is_current && peer_.clock.has_wall())
     peer_.clock.clocks.note(from, reply.wall_time, began_at_, peer_.now);
-  if ((is_current && peer_.members().is_voter(from) && peer_.history.hears(from)) || TROUPE_MUTANT(counts_stale_votes))
+  if ((is_current && counts) || TROUPE_MUTANT(counts_stale_votes))
     return count(from, reply.granted);
   ++peer_.counters.stale_replies_dropped;
   return {};

@@ -9,8 +9,15 @@ namespace troupe::role {
 
 class candidate {
 public:
-  candidate(raft_state& peer, bool is_pre_vote, election_cause cause)
-      : peer_{peer}, is_pre_vote_{is_pre_vote}, cause_{cause}, round_{++peer.vote_round} {}
+  /// The votes so far in the present term.
+  struct election {
+    std::uint64_t round = 0;
+    ballot votes;
+  };
+
+  /// A pre-vote that follows an election keeps that election `open`.
+  candidate(raft_state& peer, bool is_pre_vote, election_cause cause, std::optional<election> open)
+      : peer_{peer}, is_pre_vote_{is_pre_vote}, cause_{cause}, round_{++peer.vote_round}, open_{std::move(open)} {}
 
   [[nodiscard]] next_role start();
   [[nodiscard]] next_role handle(const vote_reply& reply);
@@ -21,6 +28,10 @@ public:
   [[nodiscard]] instant deadline() const { return asks_again_at_; }
   [[nodiscard]] bool is_pre_vote() const { return is_pre_vote_; }
   [[nodiscard]] const ballot& votes() const { return votes_; }
+  /// Returns the election that a late vote could still win, if any.
+  [[nodiscard]] std::optional<election> open_election() const {
+    return is_pre_vote_ ? open_ : election{round_, votes_};
+  }
 
 private:
   void ask_for_votes();
@@ -31,6 +42,7 @@ private:
   election_cause cause_;
   std::uint64_t round_;
   ballot votes_;
+  std::optional<election> open_;
   instant began_at_ = peer_.now;
   instant asks_again_at_{};
 };

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <random>
 
 namespace troupe {
@@ -26,6 +27,11 @@ public:
   /// Ends the present wait at `at`, if that is sooner.
   void hasten(instant at) { deadline_ = std::min(deadline_, at); }
 
+  /// Notes that the peer's term or vote awaits its disk.
+  void note_vote_pending(instant now) { vote_pending_since_ = vote_pending_since_.value_or(now); }
+  /// Notes that both are durable. After a slow write, a peer without a leader begins a longer wait.
+  void note_vote_durable(instant now, bool has_leader);
+
   [[nodiscard]] instant deadline() const { return deadline_; }
 
   /// A number nobody else is likely to draw: names vote rounds apart across restarts.
@@ -37,6 +43,7 @@ private:
   timing times_;
   std::mt19937_64 rng_;
   instant deadline_{};
+  std::optional<instant> vote_pending_since_;
 };
 
 } // namespace troupe

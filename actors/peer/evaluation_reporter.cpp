@@ -51,7 +51,8 @@ std::optional<evaluation_report> evaluation_reporter::step(evaluation_phase phas
   if (!since_)
     return std::nullopt;
   const auto began = *since_;
-  if (phase == evaluation_phase::stuck || (!is_open_ && !is_appending_ && peer_.applied >= awaited_)) {
+  if (phase == evaluation_phase::stuck || phase == evaluation_phase::ended
+      || (!is_open_ && !is_appending_ && peer_.applied >= awaited_)) {
     since_.reset();
     if (!is_reported_)
       return std::nullopt;

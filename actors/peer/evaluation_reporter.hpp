@@ -26,7 +26,7 @@ public:
   /// Called when the peer stops leading.
   void cancel() { since_.reset(); }
 
-  /// Returns the report that is due, if any. `phase` is that of the applier.
+  /// Returns the report that is due, if any. `phase` is that of the applier; `ended` ends the reports.
   [[nodiscard]] std::optional<evaluation_report> step(evaluation_phase phase, instant now);
   [[nodiscard]] instant deadline() const { return since_ ? due_ : instant::max(); }
 

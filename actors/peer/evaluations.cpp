@@ -6,12 +6,18 @@
 
 namespace troupe {
 
+// A handover waits for the held blocks. So a leader that yields because of its applier refuses their requests.
+bool evaluations::skips_applier() const {
+  return is_withdrawn_ || (peer_.core.is_leader() && peer_.core.leadership()->is_yielding());
+}
+
 std::optional<evaluation_report> evaluations::take_report() {
   if (results_.empty())
     reporter_.note_appended();
   if (!leads())
     reporter_.cancel();
-  const auto phase = watch_ && watch_->is_running() ? evaluation_phase::running : evaluation_phase::working;
+  const auto busy = watch_ && watch_->is_running() ? evaluation_phase::running : evaluation_phase::working;
+  const auto phase = skips_applier() ? evaluation_phase::ended : busy;
   auto report = reporter_.step(is_stuck_ ? evaluation_phase::stuck : phase, peer_.now);
   if (report && watch_)
     report->label = label_;
@@ -24,15 +30,16 @@ std::optional<raft_event::evaluated> evaluations::advance(log_index fed) {
     results_.clear();
     intent_ = awaited_ = {};
   }
-  if (watch_ && (!leads() || is_stuck_)) // Its result cannot count any more.
+  is_withdrawn_ = open_time_ && skips_applier();
+  if (watch_ && (!leads() || is_stuck_ || is_withdrawn_)) // Its result cannot count any more.
     watch_->abandon();
   const auto* leading = peer_.core.is_leader() ? &peer_.core.leadership()->log() : nullptr;
   if (leading == nullptr || leading->held().empty())
     return std::nullopt;
   if (!results_.empty())
     return take_result(*leading);
-  if ((state.commit < intent_ && !TROUPE_MUTANT(runs_before_intent_commits)) || state.applied < awaited_
-      || reporter_.is_reporting())
+  if ((state.commit < intent_ && !TROUPE_MUTANT(runs_before_intent_commits))
+      || (state.applied < awaited_ && !skips_applier()) || reporter_.is_reporting())
     return std::nullopt;
   // These blocks use up their session's numbers. So no node sends the request to the next leader, and stops that too.
   // A queue of slow requests must not outlast its clients' deadlines either, or it would keep all others out.
@@ -40,9 +47,9 @@ std::optional<raft_event::evaluated> evaluations::advance(log_index fed) {
   const auto waited = reporter_.waited(leading->held().first_held_at(), peer_.now);
   const bool is_overdue = waited >= state.options.client_deadline / 4 * 3;
   const bool refuses_itself = state.options.has_long_evaluations;
-  if ((is_stuck_ || (is_overdue && !open_time_ && !refuses_itself)) && leading->has_room_for(block))
+  if ((is_stuck_ || skips_applier() || (is_overdue && !open_time_ && !refuses_itself)) && leading->has_room_for(block))
     return raft_event::evaluated{block, state.clock.stamp(state.log.last_time(), peer_.now)};
-  if (!open_time_)
+  if (!open_time_ && !skips_applier())
     send(leading->held(), fed, is_overdue && refuses_itself);
   return std::nullopt;
 }
@@ -102,7 +109,8 @@ void evaluations::handle(entries_evaluated result) {
     peer_.log(fact::weight::info, "event=evaluation_ended");
   if (result.is_early)
     awaited_ = peer_.state.log.last_index();
-  if (std::exchange(is_stuck_, false) || !time || (result.block.count == 0 && result.more.empty())) {
+  const bool was_withdrawn = std::exchange(is_withdrawn_, false);
+  if (std::exchange(is_stuck_, false) || was_withdrawn || !time || (result.block.count == 0 && result.more.empty())) {
     ++epoch_;
     return;
   }

@@ -43,9 +43,12 @@ public:
 
   /// Returns whether the applier has shown no progress for too long, and still works on that request.
   [[nodiscard]] bool is_stuck() const { return is_stuck_; }
+  /// Returns whether the applier is evaluating a block. A block that waits in its queue does not count.
+  [[nodiscard]] bool is_running() const { return began_at_.has_value(); }
 
 private:
   [[nodiscard]] bool leads() const { return peer_.core.is_leader() && peer_.state.term() == term_; }
+  [[nodiscard]] bool skips_applier() const;
   [[nodiscard]] std::optional<raft_event::evaluated> take_result(const leader_log& leading);
   void send(const held_blocks& held, log_index fed, bool is_overdue);
   [[nodiscard]] duration timeout() const;
@@ -64,6 +67,7 @@ private:
   std::optional<instant> began_at_;           ///< When the block began, or last showed progress.
   evaluation_reporter reporter_{peer_.state};
   bool is_stuck_ = false;
+  bool is_withdrawn_ = false; ///< The open block has entered the log unevaluated, so its result is void.
 };
 
 } // namespace troupe

@@ -10,8 +10,10 @@ namespace troupe::role {
 
 leader::leader(raft_state& peer) : peer_{peer} {
   for (const auto id : peer_.members().members())
-    if (id != peer_.self)
-      followers_[id] = {1, peer_.log.last_position(), peer_.now};
+    if (id != peer_.self) {
+      followers_[id] = {1, peer_.log.last_position(), peer_.rolled_back.contains(id) ? instant{} : peer_.now};
+      followers_[id].backlog = peer_.backlog; // The entries that wait here have waited as long there.
+    }
   peer_.out.followers_changed = true;
   peer_.set_leader(peer_.self);
   static_cast<void>(keep_time());
@@ -77,7 +79,8 @@ std::optional<refusal> leader::read(const raft_event::read& request) {
 // The follower and this leader were both in this term after the read began. If they are a quorum, no later term had a
 // leader then. See docs/decisions/0046-follower-reads.md.
 bool leader::is_confirmed_by_pair(const raft_event::read& request) const {
-  if (request.follower_term == term_number{} || !peer_.history.hears(request.for_follower))
+  if (request.follower_term == term_number{} || !peer_.history.hears(request.for_follower)
+      || peer_.rolled_back.contains(request.for_follower))
     return false;
   const auto is_of_pair = [&](peer_id id) { return id == peer_.self || id == request.for_follower; };
   return (request.follower_term == peer_.term() || TROUPE_MUTANT(any_term_confirms_read))
@@ -114,6 +117,7 @@ bool leader::may_lease() const {
 
 // Entries go to the leader's disk and to the followers at the same time (thesis 10.2.1).
 bool leader::finish_step() {
+  pace_.note(std::max(peer_.commit, before_term_), peer_.log.last_index(), peer_.now);
   const bool writes = std::exchange(flushes_, false) || peer_.disk.has_more_than_entries(peer_.vote);
   auto entries = writes ? peer_.disk.unwritten() : std::vector<entry_batch>{};
   if (std::exchange(has_update_, false) || peer_.out.commit_advanced || !entries.empty()) {
@@ -138,7 +142,8 @@ bool leader::is_current(peer_id id, term_number term, std::uint32_t incarnation)
 // Its first reply names a new loss. So `match` falls to 0, and a new replicator probes.
 // An older reply for 90 that arrives later has the old incarnation, and is dropped.
 bool leader::admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost) {
-  if (!is_current(about.from, about.term, incarnation) || !peer_.history.hears(about.from)) {
+  if (!is_current(about.from, about.term, incarnation) || !peer_.history.hears(about.from)
+      || peer_.rolled_back.contains(about.from)) {
     ++peer_.counters.stale_replies_dropped;
     return false;
   }
@@ -173,7 +178,15 @@ next_role leader::handle(const follower_heard& report) {
   TROUPE_ASSERT(report.match <= peer_.log.last_index(), "a follower proves only what it was sent",
                 "peer " + text(report.follower) + " is said to have entry " + text(report.match)
                     + ", and the log ends at " + text(peer_.log.last_index()));
+  if (report.is_rolled_back)
+    note_rollback(report.follower);
+  if (report.is_rolled_back || peer_.rolled_back.contains(report.follower))
+    return {};
   auto& one = followers_.at(report.follower);
+  if (report.times && report.sent_at >= one.sent_at) { // A reply that has waited for the disk has an old index.
+    one.applied = report.applied;
+    one.backlog.note_applied(report.applied.value_or(peer_.commit));
+  }
   // Those who made up the newest quorum stay needed until a newer one forms: so a quorum is always served at once.
   if (report.match > one.match)
     one.spare.writes = report.match <= peer_.commit && peer_.now >= one.reads_until;
@@ -191,6 +204,7 @@ next_role leader::handle(const follower_heard& report) {
       read_lease_.grant(one.lease_round);
     time_.note_reply(report.follower, *report.times, report.sent_at, one.clock);
   }
+  refill_rolled_back();
   return advance();
 }
 
@@ -230,9 +244,16 @@ void leader::confirm_reads() {
 
 // Replicators send nothing after this time, so a leader whose disk hangs is replaced. A full disk does not count:
 // the leader still answers reads, and transfers leadership as soon as a follower has disk space.
+// Nor does a stall count if the others are no quorum, as in a group of one or two. They could elect nobody.
 instant leader::send_deadline() const {
   const auto usual = peer_.now + peer_.options.times.election_timeout_min;
-  return peer_.room.is_full ? usual : std::min(usual, peer_.disk_stalls_at());
+  const auto stalls_at = peer_.disk_stalls_at();
+  if (peer_.room.is_full || stalls_at >= usual)
+    return usual;
+  if (TROUPE_MUTANT(leader_blames_own_disk))
+    return stalls_at;
+  const bool is_replaceable = is_quorum(peer_.members(), [this](peer_id id) { return id != peer_.self; });
+  return is_replaceable ? std::min(usual, pace_.gives_up_at(stalls_at)) : usual;
 }
 
 std::optional<instant> leader::up_to_date_at(instant now) const {
@@ -287,8 +308,10 @@ next_role leader::tick(bool was_paused) {
     recent_commit_at_ = now;
   }
   static_cast<void>(keep_time());
-  for (auto& [id, one] : followers_)
+  for (auto& [id, one] : followers_) {
     one.clock.error = peer_.clock.error_of(id, now);
+    one.backlog.note_commit(peer_.commit, now);
+  }
   has_update_ = true;
   advance_transfer();
   return {};

@@ -2,6 +2,7 @@
 /// The leader takes commands and reads, and commits what a quorum has (paper §5.3, §5.4).
 #pragma once
 
+#include "actors/peer/commit_pace.hpp"
 #include "actors/peer/leader_log.hpp"
 #include "actors/peer/quorum.hpp"
 #include "actors/peer/raft_state.hpp"
@@ -24,10 +25,13 @@ struct follower_progress {
   instant reads_until = {}; ///< It has reads that wait for its own log, so it is not spare until then.
   instant confirmed_at{};   ///< Like `sent_at`, and never raised by a mere sign of life.
   follower_clock clock = {};
-  std::uint64_t lease_round = 0; ///< The newest read round with which it has promised a lease.
+  std::uint64_t lease_round = 0;         ///< The newest read round with which it has promised a lease.
+  std::optional<log_index> applied = {}; ///< By its newest reply. See `append_reply::applied`.
+  apply_backlog backlog = {};            ///< Meaningful only while `applied` is known.
 };
 
 /// Transfers of leadership are in leader_transfer.cpp, and changes of members in leader_members.cpp.
+/// Followers that were rolled back are in leader_rollback.cpp.
 /// `leader_log` holds scripts back, and `time_keeper` sets clocks.
 class leader {
 public:
@@ -56,7 +60,8 @@ public:
   void restart_replicator(peer_id id);
   void note_closed_link(peer_id id);
   /// Begins a leadership transfer. Returns why it cannot, or an empty string.
-  [[nodiscard]] std::string hand_over(peer_id wanted);
+  /// With `least_applied`, the successor must have applied that index.
+  [[nodiscard]] std::string hand_over(peer_id wanted, std::optional<log_index> least_applied = {});
   /// Writes the next configuration entry on the way to the request's goal, if it may.
   [[nodiscard]] change_step change_members(const change_request& request);
 
@@ -70,6 +75,10 @@ public:
   }
   /// Returns whether the leader is giving up its role. It accepts no new commands then.
   [[nodiscard]] bool is_handing_over() const { return transfer_ || !peer_.members().is_voter(peer_.self); }
+  /// Returns whether it hands over because of its applier. See `raft_event::yield`.
+  [[nodiscard]] bool is_yielding() const { return transfer_ && transfer_->least_applied; }
+  /// Returns whether that follower is a connected voter with a sound disk.
+  [[nodiscard]] bool could_lead(peer_id id) const;
   /// Returns when the leader last reached a quorum; nothing until it has committed in its term.
   [[nodiscard]] std::optional<instant> up_to_date_at(instant now) const;
   /// Returns when a quorum last confirmed it, once it has committed in its term.
@@ -82,7 +91,8 @@ private:
   struct transfer {
     peer_id wanted; ///< `nobody`: whoever can.
     instant until;  ///< The leader gives up then, because nobody is served meanwhile.
-    peer_id asked = nobody;
+    std::optional<log_index> least_applied = {};
+    std::vector<peer_id> asked = {};
     instant asked_at{};
   };
 
@@ -99,8 +109,12 @@ private:
   [[nodiscard]] std::optional<log_index> own_term_commit() const;
   [[nodiscard]] instant send_deadline() const;
 
-  [[nodiscard]] peer_id successor(peer_id wanted, bool needs_all_entries = true, peer_id after = nobody) const;
+  [[nodiscard]] bool lags_in_apply(peer_id id) const;
+  [[nodiscard]] peer_id successor(peer_id wanted, bool needs_all_entries = true) const;
   void advance_transfer();
+
+  void note_rollback(peer_id id);
+  void refill_rolled_back();
 
   [[nodiscard]] bool are_members_changing() const;
   [[nodiscard]] bool is_caught_up(peer_id id) const;
@@ -114,6 +128,7 @@ private:
   log_index before_term_ = peer_.log.last_index(); ///< Entries after it are of the leader's own term.
   leader_log log_{peer_};
   time_keeper time_{peer_, log_};
+  commit_pace pace_{peer_.options.times.election_timeout_min};
   read_index reads_;
   std::vector<confirmed_read> pair_reads_; ///< Followers' reads that need no round. The next `flush` reports them.
   bool has_needed_spare_ = false; ///< A spare follower has begun to read. The next `flush` notifies its replicator.

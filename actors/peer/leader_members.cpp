@@ -84,6 +84,7 @@ void leader::append_configuration(const membership& next) {
 void leader::adopt_configuration() {
   const auto& next = peer_.history.newest();
   std::erase_if(followers_, [this](const auto& each) { return !peer_.members().is_member(each.first); });
+  std::erase_if(peer_.rolled_back, [this](const auto& each) { return !followers_.contains(each.first); });
   // Replies to an earlier member of the same id name other incarnations.
   const follower_progress fresh{static_cast<std::uint32_t>(next.version << 16), peer_.log.last_position()};
   for (const auto id : peer_.members().members())

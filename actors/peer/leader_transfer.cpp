@@ -5,15 +5,34 @@
 
 #include "messages/disk_space.hpp"
 
+#include <tuple>
+
 namespace troupe::role {
 
-/// Returns the first follower with an id above `after` that could lead; `nobody` if there is none.
-peer_id leader::successor(peer_id wanted, bool needs_all_entries, peer_id after) const {
+bool leader::could_lead(peer_id id) const {
+  const auto& one = followers_.at(id);
+  return peer_.members().is_voter(id) && !one.is_disk_full && one.can_vote && is_connected(one);
+}
+
+bool leader::lags_in_apply(peer_id id) const {
+  const auto& one = followers_.at(id);
+  return one.applied && one.backlog.waited(peer_.now) > peer_.options.times.election_timeout_min;
+}
+
+/// Returns the best follower that could lead; `nobody` if there is none.
+/// It prefers one that does not lag, then one that was not asked yet, and then the highest applied index.
+peer_id leader::successor(peer_id wanted, bool needs_all_entries) const {
+  const auto rank = [this](peer_id id) {
+    const auto times_asked = transfer_ ? std::ranges::count(transfer_->asked, id) : 0;
+    return std::tuple{!lags_in_apply(id), -times_asked, followers_.at(id).applied};
+  };
+  auto best = nobody;
   for (const auto& [id, one] : followers_)
-    if (id > after && (wanted == nobody || id == wanted) && peer_.members().is_voter(id) && !one.is_disk_full
-        && one.can_vote && is_connected(one) && (!needs_all_entries || one.match == peer_.log.last_index()))
-      return id;
-  return nobody;
+    if ((wanted == nobody || id == wanted) && could_lead(id)
+        && (!needs_all_entries || one.match == peer_.log.last_index()) && (best == nobody || rank(id) > rank(best))
+        && (wanted != nobody || !transfer_ || one.applied >= transfer_->least_applied))
+      best = id;
+  return best;
 }
 
 next_role leader::yield_if_full() {
@@ -27,7 +46,7 @@ next_role leader::yield_if_full() {
   return {next_role::follower};
 }
 
-std::string leader::hand_over(peer_id wanted) {
+std::string leader::hand_over(peer_id wanted, std::optional<log_index> least_applied) {
   if (wanted == peer_.self)
     return "this node leads already";
   if (wanted != nobody && !peer_.members().is_voter(wanted))
@@ -37,7 +56,7 @@ std::string leader::hand_over(peer_id wanted) {
         ? "no other voting member could lead now: none answers, or their disks are full or damaged"
         : node_name(wanted) + " could not lead now: it does not answer, or its disk is full or damaged";
   if (!transfer_) { // A second request gets no more time, because clients wait.
-    transfer_ = transfer{wanted, peer_.now + peer_.options.times.election_timeout_max};
+    transfer_ = transfer{wanted, peer_.now + peer_.options.times.election_timeout_max, least_applied};
     peer_.info("event=handing_over");
   }
   transfer_->wanted = wanted;
@@ -55,12 +74,15 @@ void leader::advance_transfer() {
   }
   if (!transfer_ || peer_.commit != log_.last_accepted() || reads_.size() > 0)
     return;
-  auto& [wanted, until, asked, asked_at] = *transfer_;
-  const auto next = std::max(successor(wanted, true, asked), successor(wanted)); // Another one than the last time.
-  if (next == nobody || (asked != nobody && peer_.now < asked_at + timeout))
+  auto& [wanted, until, least_applied, asked, asked_at] = *transfer_;
+  const auto next = successor(wanted);
+  if (next == nobody || (!asked.empty() && peer_.now < asked_at + timeout))
     return;
-  if (std::exchange(asked, next) == nobody)
+  if (lags_in_apply(next) && !lags_in_apply(successor(wanted, false)))
+    return; // A better successor is about to get the last entries.
+  if (asked.empty())
     until = peer_.now + 3 * timeout; // Two elections may fail.
+  asked.push_back(next);
   asked_at = peer_.now;
   peer_.info("event=hands_over heir=", next);
   TROUPE_MUTANT(lease_after_transfer) ? read_lease_.release()

@@ -106,7 +106,7 @@ void peer_core::handle(const deadline_due& timer) {
     return;
   const auto due = std::exchange(timer_due_, instant::max());
   run_raft(raft_event::tick{due});
-  watch_evaluation(std::max(peer_.now - due, duration::zero()));
+  watch_applier(std::max(peer_.now - due, duration::zero()));
   report_evaluation(); // It may postpone the deadlines below.
   requests_.tick();
   session_.tick();
@@ -419,10 +419,12 @@ void peer_core::handle(const kill_evaluation& order) {
 }
 
 // A node whose applier is stuck answers nobody.
-void peer_core::watch_evaluation(duration late) {
+void peer_core::watch_applier(duration late) {
   evaluations_.tick(late);
   if (evaluations_.is_stuck() && raft_.is_leader() && !raft_.is_handing_over())
     run_raft(hand_over{nobody});
+  if (const auto due = applier_watch_.tick(evaluations_.is_running(), late))
+    run_raft(*due);
 }
 
 // An early offer is never kept: it would pass later, and the log would then lose commands that the state lacks.
@@ -549,6 +551,9 @@ peer_state peer_core::describe(instant now) const {
   std::ranges::sort(told.full_disks);
   told.has_too_many_effects = told.is_leader && peer_.has_too_many_effects;
   told.lacks_room = lacks_room(now);
+  told.apply_wait = state_.backlog.waited(now);
+  for (const auto& [id, noticed_at] : state_.rolled_back)
+    told.rolled_back.push_back(id);
   return told;
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/peer/agenda_driver.hpp"
+#include "actors/peer/applier_watch.hpp"
 #include "actors/peer/apply_feed.hpp"
 #include "actors/peer/clock_warnings.hpp"
 #include "actors/peer/evaluations.hpp"
@@ -129,7 +130,7 @@ private:
   void handle(applied report);
   void handle(evaluation_begun event) { evaluations_.handle(event); }
   void handle(entries_evaluated&& result) { evaluations_.handle(std::move(result)); }
-  void watch_evaluation(duration late);
+  void watch_applier(duration late);
   void report_evaluation();
   void advance_evaluations();
   void handle(const kill_evaluation& order);
@@ -177,6 +178,7 @@ private:
   node_session session_;
   apply_feed feed_{peer_, requests_, session_};
   evaluations evaluations_{peer_};
+  applier_watch applier_watch_{peer_};
   agenda_driver agenda_{peer_};
   snapshot_schedule snapshots_;
   std::map<peer_id, actor_address> others_;

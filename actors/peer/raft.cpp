@@ -17,6 +17,10 @@ raft_output raft::finish_step() {
     if (!is_leader() || leading()->finish_step())
       peer_.disk.write(peer_.group, peer_.vote, peer_.log.last_index(), peer_.now, peer_.out.writes);
     peer_.disk.release(peer_.out.send);
+    if (awaits_own_vote())
+      peer_.timer.note_vote_pending(peer_.now);
+    else
+      peer_.timer.note_vote_durable(peer_.now, peer_.leader != nobody);
   }
   return std::exchange(peer_.out, {});
 }
@@ -27,6 +31,7 @@ void raft::handle_always(raft_event::begin) {
   phase_ = phase::active;
   peer_.began_at = peer_.now;
   peer_.timer.begin(peer_.now);
+  peer_.backlog.note_commit(peer_.commit, peer_.now);
   if (peer_.may_promise() && !TROUPE_MUTANT(votes_right_after_start)) // A restart forgets lease promises.
     peer_.promise.make(longest_read_lease, peer_.now);
   peer_.info("event=begin term=", peer_.term(), " last=", peer_.log.last_index());
@@ -42,6 +47,7 @@ void raft::handle_always(raft_event::stop) {
 
 void raft::set_applied(log_index index, std::optional<std::int64_t> time_offset) {
   peer_.applied = std::max(peer_.applied, index);
+  peer_.backlog.note_applied(peer_.applied);
   if (time_offset)
     peer_.clock.note_offset(*time_offset);
 }
@@ -51,8 +57,11 @@ void raft::set_applied(log_index index, std::optional<std::int64_t> time_offset)
 void raft::become(next_role next) {
   if (next.what != next_role::same && is_leader())
     leading()->end(why_not_served());
-  while (next.what == next_role::pre_candidate || next.what == next_role::candidate)
-    next = role_.emplace<role::candidate>(peer_, next.what == next_role::pre_candidate, next.cause).start();
+  while (next.what == next_role::pre_candidate || next.what == next_role::candidate) {
+    const bool is_pre_vote = next.what == next_role::pre_candidate;
+    auto open = is_pre_vote && is_candidate() ? candidacy()->open_election() : std::nullopt;
+    next = role_.emplace<role::candidate>(peer_, is_pre_vote, next.cause, std::move(open)).start();
+  }
   if (next.what == next_role::leader) {
     role_.emplace<role::leader>(peer_);
   } else if (next.what == next_role::follower) {
@@ -87,6 +96,8 @@ void raft::handle(raft_event::tick event) {
     return become(leading()->tick(was_paused));
   if (peer_.now < election_deadline())
     return become(is_candidate() ? std::get<role::candidate>(role_).tick() : std::get<role::follower>(role_).tick());
+  if (peer_.leader == nobody && awaits_own_vote())
+    return peer_.timer.restart(peer_.now);
   if (peer_.defer_election())
     return;
   // A peer with a full disk skips two elections of three: as leader it could accept no commands.
@@ -198,6 +209,7 @@ bool raft::accept_leader(const envelope& about, bool is_well_formed) {
     return true;
   adopt_higher_term(about);
   role_.emplace<role::follower>(peer_).note_leader_contact(about.from);
+  peer_.rolled_back.clear();
   const auto [term, at] = std::exchange(last_heard_, {about.term, peer_.now});
   auto& longest = peer_.counters.longest_leader_silence;
   longest = term == about.term ? std::max(longest, peer_.now - at) : duration::zero();
@@ -211,6 +223,7 @@ void raft::handle(const append_entries& request) {
   reply.last = peer_.log.last_index();
   reply.is_full = peer_.room.is_full;
   reply.times = peer_.times();
+  reply.applied = peer_.applied;
   if (request.about.term < peer_.term())
     return peer_.disk.send(reply);
   if (request.times.lease > duration::zero() && peer_.may_promise())
@@ -305,6 +318,11 @@ void raft::handle(raft_event::check_time) {
 void raft::handle(const raft_event::evaluated& event) {
   if (is_leader())
     leading()->handle(event);
+}
+
+void raft::handle(raft_event::yield event) {
+  if (is_leader())
+    static_cast<void>(leading()->hand_over(nobody, event.applied));
 }
 
 void raft::handle(raft_event::restart_replicator event) {

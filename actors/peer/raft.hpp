@@ -97,6 +97,7 @@ private:
   void handle(raft_event::committed event);
   void handle(raft_event::commit_whole_log);
   void handle(raft_event::time_out) { peer_.timer.hasten(peer_.now); }
+  void handle(raft_event::yield event);
   void handle(raft_event::compact event);
   void handle(raft_event::restart_replicator event);
 
@@ -120,6 +121,9 @@ private:
   [[nodiscard]] bool accept_leader(const envelope& about, bool is_well_formed);
   void admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost);
   [[nodiscard]] instant election_deadline() const { return std::max(peer_.timer.deadline(), peer_.may_stand_at()); }
+  [[nodiscard]] bool awaits_own_vote() const {
+    return !peer_.disk.is_durable(peer_.vote) && !TROUPE_MUTANT(timer_ignores_vote_write);
+  }
   [[nodiscard]] role::leader* leading() { return std::get_if<role::leader>(&role_); }
   [[nodiscard]] bool serves() const { return is_leader() && !is_handing_over(); }
   [[nodiscard]] refusal why_not_served() const { return is_stopped() ? refusal::stopped : refusal::no_leader; }

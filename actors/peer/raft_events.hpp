@@ -53,6 +53,10 @@ struct committed {
 struct commit_whole_log {};
 /// The election timer is to fire now. Only the simulator sends it.
 struct time_out {};
+/// The leader's applier is far behind. The leader hands over to a voter that has applied the log up to `applied`.
+struct yield {
+  log_index applied;
+};
 /// Drops the log up to an index that the newest snapshot stands for, and older snapshots.
 struct compact {
   log_index up_to;

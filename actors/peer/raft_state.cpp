@@ -1,5 +1,6 @@
 #include "actors/peer/raft_state.hpp"
 
+#include "actors/peer/quorum.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
@@ -46,10 +47,17 @@ void raft_state::confirm(std::uint64_t stamp) {
     confirm(now - std::chrono::nanoseconds{age});
 }
 
-// A data group's replica with committed entries to apply lets the others stand first, for one more election timeout.
-// Then it stands anyway, because it may have the only log that can win.
+// A replica with committed entries to apply lets the others stand first, for one more election timeout.
+// Then it stands anyway, because it may have the only log that can win. It votes as usual meanwhile.
+//
+// Group 0 defers only for a backlog that is older than a timeout, so mere load delays no failover.
+// For example, the leader dies while node 1 is a minute behind. Node 1 would stand first. Now node 2 does, 20 ms later.
 bool raft_state::defer_election() {
-  if (group == group_id{} || applied >= commit || now >= timer.deadline() + options.times.election_timeout_max)
+  const auto& times = options.times;
+  const bool is_far_behind =
+      backlog.waited(now) > times.election_timeout_min && !TROUPE_MUTANT(lagging_follower_runs_first);
+  if (!(group == group_id{} ? is_far_behind : applied < commit) || now >= timer.deadline() + times.election_timeout_max
+      || is_quorum(members(), [this](peer_id id) { return id == self; }))
     return false;
   deferred_until = now + leader_watch::pace;
   return true;
@@ -76,6 +84,7 @@ void raft_state::set_commit(log_index index) {
   TROUPE_ASSERT(index <= log.last_index(), "nothing is committed that is not in the log",
                 "entry " + text(index) + " is to be, and the log ends at " + text(log.last_index()));
   history.commit(commit = index);
+  backlog.note_commit(commit, now);
   out.commit_advanced = true;
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/members/history.hpp"
+#include "actors/peer/apply_backlog.hpp"
 #include "actors/peer/durability.hpp"
 #include "actors/peer/election_timer.hpp"
 #include "actors/peer/leader_watch.hpp"
@@ -111,6 +112,9 @@ struct raft_state {
   instant began_at{};
   log_clock clock{self, options.times.election_timeout_max, options.wall_clock != nullptr};
   log_index applied;
+  apply_backlog backlog;
+  /// The members whose rollback this peer has noticed as leader, and when. See leader_rollback.cpp.
+  std::map<peer_id, instant> rolled_back;
   instant deferred_until = instant::min(); ///< See `defer_election`.
   peer_counters counters;
 

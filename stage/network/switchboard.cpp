@@ -1,5 +1,7 @@
 #include "stage/network/switchboard.hpp"
 
+#include "messages/link_codec.hpp"
+
 #include <caf/actor_proxy.hpp>
 
 #include <string>
@@ -98,7 +100,7 @@ void switchboard::send(life speaker, const peer_message& message) {
     return; // The dead are mute.
   for (const auto& watcher : watchers_)
     watcher(message);
-  const auto encoded = std::visit([](const auto& m) { return encode_with_times(m); }, message);
+  const auto encoded = std::visit([](const auto& m) { return encode_with_applied(m); }, message);
   std::string tail;
   tail.reserve(encoded.tail_bytes());
   for (const auto& part : encoded.tail)

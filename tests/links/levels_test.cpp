@@ -79,9 +79,12 @@ TEST_CASE("a node of link version 3 counts as level 1, and is sent no promise or
   raw_door door;
   host one{supporting_level_2()};
   one.open({{peer_id{2}, {"127.0.0.1", door.port()}}});
-  auto refused = door.accept();
-  REQUIRE(refused.hear());
-  REQUIRE(refused.say(link_frame::closing, encode_closing({link_refusal::wrong_version, "from 1 to 3"})));
+  for (auto version = protocol_version; version > 3; --version) {
+    auto refused = door.accept();
+    REQUIRE(refused.hear());
+    REQUIRE(refused.say(link_frame::closing, encode_closing({link_refusal::wrong_version, "from 1 to 3"})));
+    REQUIRE(refused.is_closed_by_other());
+  }
   auto end = door.accept();
   CHECK(decode_hello(end.hear().value().second).value().version == 3);
   REQUIRE(end.say(link_frame::hello_ack, encode(introduce(second_node({}), peer_id{1}, 3))));

@@ -28,10 +28,10 @@ const auto old_answer = bytes_of("3e000000c97f920802000000000000003e000000545250
 const auto old_refusal = bytes_of("3d0000002382d48405000000000000003d000000020039006e6f6465203220737065616b732070726f74"
                                   "6f636f6c2076657273696f6e20312c20746865206f7468657220656e642076657273696f6e2032");
 
-/// Plays a node of the first release at its door, as it meets a newer one: refuses versions 4 to 2, and hears
+/// Plays a node of the first release at its door, as it meets a newer one: refuses versions 5 to 2, and hears
 /// version 1.
 raw_end welcome_as_old(raw_door& door) {
-  for (const int version : {4, 3, 2}) {
+  for (const int version : {5, 4, 3, 2}) {
     auto first = door.accept();
     CHECK(decode_hello(first.hear().value().second)->version == version);
     REQUIRE(first.say(old_refusal));

@@ -21,12 +21,4 @@ void readiness::step(const peer_state& replica, const timing& times) {
   applied_ = replica.applied;
 }
 
-bool handover_backoff::try_begin(instant now) {
-  if (now < allowed_at_)
-    return false;
-  wait_ = now < allowed_at_ + longest_wait ? std::min(2 * wait_, longest_wait) : first_wait;
-  allowed_at_ = now + wait_;
-  return true;
-}
-
 } // namespace troupe::sharding

@@ -1,5 +1,5 @@
 /// \file
-/// When a replica of a data group may lead, and how often a leader hands over.
+/// When a replica of a data group may lead.
 #pragma once
 
 #include "troupe/client_messages.hpp"
@@ -29,21 +29,6 @@ private:
   bool has_quick_syncs_ = false;
   bool has_caught_up_ = false;
   bool is_replaying_ = false;
-};
-
-/// Spaces the handovers that nobody has ordered. Each pauses the group, and one that fails pauses it for long.
-/// A failed handover and a short reign both lead to another one soon, and so double the wait.
-class handover_backoff {
-public:
-  static constexpr duration first_wait = std::chrono::seconds{4};
-  static constexpr duration longest_wait = std::chrono::seconds{32};
-
-  /// Returns whether a handover may begin now, and counts it if so.
-  [[nodiscard]] bool try_begin(instant now);
-
-private:
-  duration wait_{};
-  instant allowed_at_ = instant::min();
 };
 
 } // namespace troupe::sharding

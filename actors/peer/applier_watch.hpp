@@ -1,0 +1,45 @@
+/// \file
+/// Notices an applier that is stuck, or far behind a follower's. See docs/decisions/0047-slow-parts.md.
+#pragma once
+
+#include "actors/log_throttle.hpp"
+#include "actors/peer/handover_backoff.hpp"
+#include "actors/peer/peer_context.hpp"
+
+#include <map>
+#include <optional>
+
+namespace troupe {
+
+/// Any peer warns of an applier that makes no progress. A leader also hands over to a voter that would serve better.
+class applier_watch {
+public:
+  /// Both rules wait so many minimum election timeouts.
+  static constexpr int patience = 10;
+
+  explicit applier_watch(peer_context& peer) : peer_{peer} {}
+
+  /// Returns the handover that is due, if any. Call it whenever the peer's timer fires, which is `late` this time.
+  /// An applier that `is_evaluating` is exempt, because `evaluations` watches it.
+  [[nodiscard]] std::optional<raft_event::yield> tick(bool is_evaluating, duration late);
+
+private:
+  /// An index that a follower has applied and this leader has not, and when that was first seen.
+  struct head_start {
+    log_index index;
+    instant since;
+  };
+
+  void warn_if_stalled();
+  [[nodiscard]] std::optional<raft_event::yield> compare_with_followers();
+  [[nodiscard]] duration timeout() const { return patience * peer_.state.options.times.election_timeout_min; }
+
+  peer_context& peer_;
+  log_index applied_;                 ///< As last seen.
+  instant progressed_at_ = peer_.now; ///< When `applied_` was first seen.
+  log_throttle warnings_;
+  std::map<peer_id, head_start> ahead_;
+  handover_backoff handovers_; ///< It outlasts terms, because queries or a snapshot can slow each new leader.
+};
+
+} // namespace troupe
