@@ -133,7 +133,8 @@ struct durable_peer::inside {
 
   /// Without `service`, it calls `factory`.
   inside(caf::actor_system& system, const node_config& given, service_actor service, const service_factory& factory) try
-      : config{for_start(given)}, front{spawn_at<peer_front, caf::actor>(system, placement::io), caf::exit_reason::kill} {
+      : config{for_start(given)}, front{spawn_at<peer_front, caf::actor>(system, placement::io),
+                                        caf::exit_reason::kill} {
     if (factory) {
       service = factory(system, config.id, handle);
       spawned_service.handle = caf::actor_cast<caf::actor>(service);

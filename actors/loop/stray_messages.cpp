@@ -23,7 +23,8 @@ void survive_stray_messages(caf::scheduled_actor& actor) {
                   in_log_quotes(why));
   };
   actor.set_error_handler([log](caf::scheduled_actor* self, caf::error& why) {
-    log(self, why == caf::sec::unexpected_message ? "that actor has no handler for a reply" : self->system().render(why));
+    log(self,
+        why == caf::sec::unexpected_message ? "that actor has no handler for a reply" : self->system().render(why));
   });
   actor.set_default_handler([log](caf::scheduled_actor* self, caf::message_view& message) {
     log(self, "no actor of Troupe takes that message here");

@@ -204,7 +204,7 @@ private:
   latency_meter latencies_;
 
   instant logs_offer_at_{}; ///< When the next early offer of a snapshot may be logged.
-  std::string waits_for_; ///< Why its cluster is not founded yet.
+  std::string waits_for_;   ///< Why its cluster is not founded yet.
   bool is_flush_due_ = false;
   instant timer_due_ = instant::max();
   std::uint64_t timer_epoch_ = 0;

@@ -1,7 +1,7 @@
 #include "actors/port/courier.hpp"
 
-#include "actors/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
+#include "actors/log_throttle.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/escaped_exception.hpp"
 #include "actors/loop/stray_messages.hpp"

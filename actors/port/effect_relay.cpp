@@ -1,8 +1,8 @@
 #include "actors/port/effect_relay.hpp"
 
 #include "actors/applier/effect_queue.hpp"
-#include "actors/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
+#include "actors/log_throttle.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/escaped_exception.hpp"
 #include "actors/loop/stray_messages.hpp"

@@ -4,6 +4,7 @@
 #include "actors/logging.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/placement.hpp"
+#include "actors/port/batch_deadlines.hpp"
 #include "actors/port/remote_guard.hpp"
 #include "actors/port/request_batcher.hpp"
 #include "actors/port/sender_watch.hpp"
@@ -39,6 +40,10 @@ public:
         gate_{needed_version_ != nullptr, options.limits.waiting_bytes} {
     if (program.host)
       senders_.emplace(*program.host);
+    // The peer's own refusals come first, because they name the cause.
+    if (const auto& own = program.options; own && !TROUPE_MUTANT(operation_outlives_deadline))
+      deadlines_.emplace(own->client_deadline + own->times.election_timeout_min);
+    follows_evaluations_ = program.options && program.options->has_long_evaluations;
     monitor(peer_);
     set_down_handler([this](const caf::down_msg& m) {
       if (m.source == peer_.address())
@@ -60,7 +65,7 @@ public:
   }
 
   behavior_type make_behavior() override {
-    if (needed_version_)
+    if (needed_version_ || follows_evaluations_)
       subscribe();
     auto own = own_handlers();
     if (typed_ == nullptr)
@@ -117,10 +122,12 @@ private:
         [this](leadership_callback& m) { add_watcher(std::move(m)); },
         [this](peer_news& m) {
           gate_.note(m.levels);
+          if (deadlines_)
+            deadlines_->note(m.evaluation);
           submit_notices();
           notify_watchers(std::move(m));
         },
-        [](operations_due) {},
+        [this](operations_due) { end_overdue(); },
         [this](notices_due) {
           are_notices_paused_ = false;
           submit_notices();
@@ -283,9 +290,28 @@ private:
   }
 
   void submit_batch(std::optional<request_batcher::submission> next) {
-    if (next)
-      send(peer_,
-           submit{client_actor{node_port_actor{this}}, next->number, next->what, std::move(next->block), next->reads});
+    if (!next)
+      return;
+    send(peer_,
+         submit{client_actor{node_port_actor{this}}, next->number, next->what, std::move(next->block), next->reads});
+    if (!deadlines_)
+      return;
+    deadlines_->forget_before(batcher_.oldest_open());
+    deadlines_->add(next->number, next->what, clock().now());
+    set_timer();
+  }
+
+  void set_timer() {
+    if (const auto due = deadlines_->take_timer())
+      delayed_send(this, std::max(*due - clock().now(), duration::zero()), operations_due{});
+  }
+
+  void end_overdue() {
+    deadlines_->note_timer();
+    while (const auto overdue = deadlines_->take_overdue(clock().now()))
+      batcher_.refused({overdue->number}, [&](const operation_run& run) { refuse(run, overdue->when_overdue); });
+    set_timer();
+    submit_gathered();
   }
 
   void hear(const submission_answered& m) {
@@ -390,6 +416,8 @@ private:
   decltype(port_program::needed_version) needed_version_;
   version_gate gate_;
   std::optional<sender_watch> senders_; ///< Only with monitors.
+  std::optional<batch_deadlines> deadlines_;
+  bool follows_evaluations_ = false;
   bool are_notices_paused_ = false;
   /// For each sender of typed requests: its last command, until that has ended.
   std::unordered_map<const caf::actor_control_block*, std::uint64_t> last_commands_;
@@ -420,8 +448,10 @@ awaited_outcomes::~awaited_outcomes() {
     call_back(then_, std::move(all_));
 }
 
-port_program describe_program(const std::shared_ptr<const state_machine>& machine, const sender_id& host, const typed_parts::typed_interface* typed) {
+port_program describe_program(const std::shared_ptr<const state_machine>& machine, const sender_id& host,
+                              const peer_options& options, const typed_parts::typed_interface* typed) {
   port_program program{typed};
+  program.options = options;
   if (const auto of_actor = std::dynamic_pointer_cast<const typed_parts::typed_machine>(machine))
     program.why_no_message = [of_actor](std::string_view content) { return of_actor->why_no_message(content); };
   if (machine && typed_parts::needs_level_3(*machine))

@@ -110,10 +110,13 @@ struct port_program {
   std::optional<sender_id> host = {}; ///< The node and its start. Only with monitors.
   /// Empty unless the state machine is a replicated actor's. See `typed_machine::why_no_message`.
   std::function<std::optional<std::string>(std::string_view content)> why_no_message = {};
+  /// The peer's. With them, operations also end by their deadline while the state machine hangs.
+  std::optional<peer_options> options = {};
 };
 
 /// `machine` may be null.
-[[nodiscard]] port_program describe_program(const std::shared_ptr<const state_machine>& machine, const sender_id& host, const typed_parts::typed_interface* typed = nullptr);
+[[nodiscard]] port_program describe_program(const std::shared_ptr<const state_machine>& machine, const sender_id& host,
+                                            const peer_options& options, const typed_parts::typed_interface* typed = nullptr);
 
 /// `open_port`, for those who call without being actors.
 [[nodiscard]] node_port_actor spawn_port(caf::actor_system& system, placement where, const peer_handle& peer,

@@ -157,6 +157,9 @@ public:
   /// Batches that were submitted and are not wholly answered.
   [[nodiscard]] std::size_t open_batches() const { return submitted_.size(); }
 
+  /// Returns the number of the oldest of those. There must be one.
+  [[nodiscard]] std::uint64_t oldest_open() const { return submitted_.begin()->first; }
+
   /// Whether any operation waits or is under way.
   [[nodiscard]] bool holds_any() const {
     return !submitted_.empty() || std::any_of(kinds_.begin(), kinds_.end(), [](const kind& each) { return !each.waiting.empty(); });

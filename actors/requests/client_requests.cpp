@@ -181,7 +181,8 @@ void client_requests::handle(const raft_output& out) {
   }
   for (const auto& read : out.confirmed_reads) {
     if (auto batch = take_read(read.ticket); !batch.asks_for_index) {
-      peer_.emit(answer_queries{read.at, std::move(batch.who), std::move(batch.block), peer_.log_time(), batch.is_barrier});
+      peer_.emit(
+          answer_queries{read.at, std::move(batch.who), std::move(batch.block), peer_.log_time(), batch.is_barrier});
     } else {
       answer_list position;
       wire_writer{position.bytes}.put(peer_.state.term().value()).put(read.at.value());

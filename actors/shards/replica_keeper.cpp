@@ -1,7 +1,7 @@
 #include "actors/shards/replica_keeper.hpp"
 
-#include "actors/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
+#include "actors/log_throttle.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/escaped_exception.hpp"
 #include "messages/disk_space.hpp"

@@ -1,8 +1,8 @@
 #include "app/http/service.hpp"
 
-#include "actors/log_throttle.hpp"
 #include "actors/link/socket.hpp"
 #include "actors/log_quotes.hpp"
+#include "actors/log_throttle.hpp"
 #include "actors/logging.hpp"
 #include "app/http/channel.hpp"
 #include "app/http/routes.hpp"

@@ -5,16 +5,20 @@
 
 #include "troupe/actors.hpp"
 #include "troupe/agenda.hpp"
+#include "troupe/message_codec.hpp"
 #include "troupe/peer_options.hpp"
 #include "troupe/replicated.hpp"
 #include "troupe/state_machine.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <limits>
 #include <memory>
 #include <ostream>
 #include <stdexcept>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -40,6 +44,37 @@ public:
   using std::runtime_error::runtime_error;
 };
 
+/// A request of a test. The cluster numbers all requests and replies in the order in which they happen.
+struct scripted_call {
+  std::uint64_t invoked = 0;
+  std::uint64_t returned = std::numeric_limits<std::uint64_t>::max(); ///< That value until the reply has come.
+  caf::message reply = {};
+};
+
+/// The reply to a request that is under way. It may never come. Copies share it.
+template <class Reply>
+class pending_reply {
+public:
+  pending_reply(std::shared_ptr<const scripted_call> call, Reply (*decode)(const caf::message&))
+      : call_{std::move(call)}, decode_{decode} {}
+
+  [[nodiscard]] bool is_ready() const { return returned() != scripted_call{}.returned; }
+  /// Throws `std::logic_error` unless it is ready.
+  [[nodiscard]] Reply get() const {
+    if (!is_ready())
+      throw std::logic_error{"pending_reply: the reply has not come. Wait for it with run_until"};
+    return decode_(call_->reply);
+  }
+
+  /// The numbers of the request and its reply, for a `client_call` of linearizability.hpp.
+  [[nodiscard]] std::uint64_t invoked() const { return call_->invoked; }
+  [[nodiscard]] std::uint64_t returned() const { return call_->returned; }
+
+private:
+  std::shared_ptr<const scripted_call> call_;
+  Reply (*decode_)(const caf::message&);
+};
+
 /// Real peers and logs on a simulated network and disk, all in the calling thread.
 ///
 /// Calls throw `cluster_failure` once a checker has failed, and `std::logic_error` for a mistake such as an unknown id.
@@ -48,7 +83,7 @@ class scripted_cluster {
 public:
   /// Returns a new state machine, at each start of a peer.
   using machine_factory = std::function<std::shared_ptr<state_machine>(peer_id)>;
-  /// Spawns a new service, at each start of a peer. The service may send that peer `start` and `take_snapshot`.
+  /// Spawns a new service, at each start of a peer. The service may use that peer and its `controls_of`.
   /// It must be event-based, not detached, and never block. Its end, or `stop_peer`, takes the peer down.
   using service_factory = std::function<service_actor(caf::actor_system&, peer_id, const peer_handle&)>;
 
@@ -67,18 +102,48 @@ public:
   /// The course's Start(): no time passes, so a fault can hit the command on its way.
   start_reply start(std::string command, peer_id at);
 
+  /// As `submit` and `read`, but no time passes. So several operations can be under way.
+  [[nodiscard]] pending_reply<outcome> begin_submit(std::string command, peer_id at) {
+    return {begin_operation(operation::command, std::move(command), at), outcome_in};
+  }
+  [[nodiscard]] pending_reply<outcome> begin_read(std::string query, peer_id at) {
+    return {begin_operation(operation::query, std::move(query), at), outcome_in};
+  }
+  /// Sends a request to a peer's service, as a remote client would. No time passes. Request and reply may be lost or
+  /// late, like the peers' messages, but they pass every partition. At a peer that is down the reply is an error.
+  template <class Reply, class... Fields>
+  [[nodiscard]] pending_reply<caf::expected<Reply>> ask(peer_id at, Fields... request) {
+    return {begin_asking(at, caf::make_message(std::move(request)...)), value_in<Reply>};
+  }
+
   /// Cuts a peer off from all others, across restarts too. You can still submit there.
   void disconnect(peer_id id);
   /// Undoes `disconnect`.
   void reconnect(peer_id id);
+  /// Cuts the peers of `side` off from the others. It replaces an earlier partition, and reconnects nobody.
+  void partition(const std::vector<peer_id>& side);
+  /// Ends the partition.
+  void heal() { partition({}); }
   /// Cuts a peer's power, if it runs. Writes that were not synced may be lost or torn.
   void crash(peer_id id);
   /// Crashes a peer, and starts it from its disk.
   void restart(peer_id id);
   /// From now on, the network loses so many of 100 messages.
   void lose_messages(unsigned percent);
+  /// From now on, each message takes a random time up to `most_delay`, and may overtake others. Zero ends that.
+  void reorder_messages(duration most_delay);
   /// Lets virtual time pass.
   void advance(duration span);
+  /// Lets virtual time pass until `holds`, or for `limit` at most. Returns whether it holds.
+  [[nodiscard]] bool run_until(const std::function<bool()>& holds, duration limit);
+
+  /// Returns the virtual time since the cluster was made.
+  [[nodiscard]] duration elapsed() const;
+  /// Returns how many messages of a kind the peers have sent each other, such as `append_entries`. Lost ones count.
+  template <class Message>
+  [[nodiscard]] std::uint64_t count_sent() const {
+    return count_sent(peer_message{Message{}}.index());
+  }
 
   /// Returns all ids, in order.
   [[nodiscard]] std::vector<peer_id> peers() const;
@@ -97,7 +162,27 @@ public:
   /// With doctest, `INFO(cluster.report())` calls it only when a check fails.
   [[nodiscard]] std::string report() const;
 
+protected:
+  std::shared_ptr<const scripted_call> begin_operation(operation what, std::string content, peer_id at);
+  static outcome outcome_in(const caf::message& reply) { return reply.get_as<outcome>(0); }
+
 private:
+  std::shared_ptr<const scripted_call> begin_asking(peer_id at, caf::message request);
+  [[nodiscard]] std::uint64_t count_sent(std::size_t kind) const;
+
+  template <class Reply>
+  static caf::expected<Reply> value_in(const caf::message& reply) {
+    if (reply.match_elements<caf::error>())
+      return reply.get_as<caf::error>(0);
+    if constexpr (std::is_void_v<Reply>) {
+      if (reply.empty())
+        return caf::unit;
+    } else if (reply.match_elements<Reply>()) {
+      return reply.get_as<Reply>(0);
+    }
+    throw std::logic_error{"scripted_cluster: the service has replied with another type: " + to_string(reply)};
+  }
+
   class impl;
   std::unique_ptr<impl> impl_;
 };
@@ -106,6 +191,15 @@ private:
 template <class State>
 class replicated_cluster : public scripted_cluster {
   using machine_type = replicated_machine<State>;
+  template <class Message>
+  using result_of = caf::expected<typename machine_type::template reply_to<Message>>;
+
+  template <class Message>
+  static result_of<Message> decode(const outcome& result) {
+    if (result.refused)
+      return typed_parts::error_of(*result.refused, result.answer);
+    return machine_type::template decode_reply<Message>(result.answer);
+  }
 
 public:
   explicit replicated_cluster(const scripted_options& options = {})
@@ -113,14 +207,17 @@ public:
 
   /// Submits or reads, as the handler's constness decides. Errors are those of `replicated`.
   template <class Message>
-  caf::expected<typename machine_type::template reply_to<Message>> request(const Message& message,
-                                                                           peer_id at = nobody) {
+  result_of<Message> request(const Message& message, peer_id at = nobody) {
     auto content = machine_type::encode(message);
     const bool is_read = machine_type::template operation_of<Message> == operation::query;
-    const auto result = is_read ? read(std::move(content), at) : submit(std::move(content), at);
-    if (result.refused)
-      return typed_parts::error_of(*result.refused, result.answer);
-    return machine_type::template decode_reply<Message>(result.answer);
+    return decode<Message>(is_read ? read(std::move(content), at) : submit(std::move(content), at));
+  }
+
+  /// As `request`, but no time passes.
+  template <class Message>
+  [[nodiscard]] pending_reply<result_of<Message>> begin_request(const Message& message, peer_id at) {
+    return {begin_operation(machine_type::template operation_of<Message>, machine_type::encode(message), at),
+            [](const caf::message& reply) { return decode<Message>(outcome_in(reply)); }};
   }
 
   /// Returns a running peer's own state, which may lag. It is valid until that peer crashes.

@@ -21,9 +21,9 @@
 #pragma once
 
 #include "messages/memory_account.hpp"
-#include "troupe/history.hpp"
 #include "stage/engine/verdict.hpp"
 #include "troupe/client_messages.hpp"
+#include "troupe/history.hpp"
 #include "troupe/monitors.hpp"
 #include "troupe/shard_map.hpp"
 

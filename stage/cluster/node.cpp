@@ -6,10 +6,17 @@ namespace troupe {
 
 namespace {
 
-service_actor::behavior_type play_service(std::function<void(const applied_command&)> on_command,
-                                          std::function<void(const installed_snapshot&)> on_snapshot) {
-  return {[on_command](const applied_command& command) { on_command(command); },
-          [on_snapshot](const installed_snapshot& snapshot) { on_snapshot(snapshot); }};
+service_actor::behavior_type play_service(service_actor::pointer self,
+                                          std::function<void(const applied_command&)> on_command,
+                                          std::function<void(const installed_snapshot&)> on_snapshot,
+                                          std::function<service_actor()> next_service) {
+  const auto pass_on = [self, next_service](auto& message) -> caf::result<void> {
+    if (const auto next = next_service ? next_service() : service_actor{})
+      return self->delegate(next, std::move(message));
+    return caf::unit;
+  };
+  return {[on_command, pass_on](applied_command& command) { return on_command(command), pass_on(command); },
+          [on_snapshot, pass_on](installed_snapshot& snapshot) { return on_snapshot(snapshot), pass_on(snapshot); }};
 }
 
 /// Hands each command on to a service, for state machines that a story puts around it.
@@ -65,7 +72,7 @@ void stage_node::start(const std::optional<membership>& known, const level_parts
 void stage_node::make(const std::optional<membership>& known, const level_parts& levels) {
   TROUPE_ASSERT(!alive(), "a node lives one life at a time");
   auto& [runtime, network, checker, self, group, members, options, disk, latency, chance, on_command, on_snapshot,
-         machine, on_end, shards] = parts_;
+         machine, on_end, shards, next_service] = parts_;
   network.open(self);
   checker.service_begins(self);
   auto service = runtime.system().spawn(
@@ -78,7 +85,8 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
         checker.installs(id, snapshot.index);
         if (hears)
           hears(snapshot);
-      });
+      },
+      next_service);
   auto store = std::make_shared<delayed_storage>(runtime, chance.fork(), latency, disk->open(), model_, valve_);
   peer_parts made_of;
   made_of.self = self;
@@ -125,8 +133,8 @@ void stage_node::make_sharded(peer_parts root, const membership& known, const le
   made.links_of_shards = root.others;
   try {
     parts_.runtime.spawn_for(parts_.self, [&] {
-      sharding::shard_node_parts its{
-          {parts_.self, since_}, own.disk->boot(), own.setup(), root.options, root.where, root.on_fatal, own.wrap_host};
+      sharding::shard_node_parts its{{parts_.self, since_}, own.disk->boot(), own.setup(), root.options, root.where,
+                                     root.on_fatal,         own.wrap_host};
       made.actors = own.spawn(made.shards, std::move(its), std::move(root), known, levels);
     });
   } catch (...) {

@@ -55,6 +55,8 @@ struct stage_node_parts {
   std::function<void(const std::string& why)> on_end = {};
   /// With it, the peer is that of group 0, and each start needs `known` members.
   std::optional<stage_shard_parts> shards = {};
+  /// Returns a service that handles each command and snapshot behind the hooks above, and replies to the applier.
+  std::function<service_actor()> next_service = {};
 };
 
 class stage_node {
@@ -77,6 +79,7 @@ public:
 
   [[nodiscard]] bool alive() const { return life_.has_value(); }
   [[nodiscard]] peer_id id() const { return parts_.self; }
+  [[nodiscard]] const peer_options& options() const { return parts_.options; }
   [[nodiscard]] const peer_actor& peer() const { return life_->actors.peer; }
   /// What links and operators send to: the shard actor, or else the peer.
   [[nodiscard]] link_receiver inbox() const { return shards() != nullptr ? shards()->inbox() : link_receiver{peer()}; }

@@ -27,8 +27,9 @@ node_port_actor stage_ports::spawn(peer_id id, const read_policy& reads) {
       return newest->needed_program_version(numbered.substr(sizeof(operation_id)));
     };
     if (reads == read_policy{})
-      program.host = describe_program(newest, {id, world_.life(id)}).host;
+      program.host = describe_program(newest, {id, world_.life(id)}, {}).host;
   }
+  program.options = world_.node(id).options();
   auto& runtime = world_.runtime();
   auto port = spawn_port(runtime.system(), placement::scheduled, world_.node(id).peer(), {}, program, reads);
   runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(port), id);

@@ -113,6 +113,9 @@ public:
     return slip->answer;
   }
 
+  /// Sends a request, and calls `on_reply` with whatever comes back.
+  void post_raw(const caf::strong_actor_ptr& whom, caf::message question, std::function<void(caf::message&)> on_reply);
+
   /// Puts a message into a mailbox, from nobody.
   template <class Handle, class Message>
   void tell(const Handle& whom, Message message) {
@@ -149,7 +152,6 @@ private:
 
   bool step();
   bool let_time_pass(instant limit);
-  void post_raw(const caf::strong_actor_ptr& whom, caf::message question, std::function<void(caf::message&)> on_reply);
 
   std::unique_ptr<engine> engine_;
   dice dice_;

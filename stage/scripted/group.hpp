@@ -43,6 +43,12 @@ public:
     for (int i = 0; i < servers(); ++i)
       connect(i);
   }
+  /// Cuts the servers of `side` off from the others, in place of an earlier partition.
+  void partition(std::set<int> side) {
+    side_ = std::move(side);
+    for (const auto server : connected_)
+      update_links(server);
+  }
   [[nodiscard]] bool connected(int server) const { return connected_.contains(server); }
   /// Advances virtual time.
   void sleep(duration span) { runtime_.run_for(span); }
@@ -90,16 +96,17 @@ private:
   }
 
   void update_links(int server) {
-    const bool is_cut = !connected(server);
     for (int other = 0; other < servers(); ++other) {
-      if (other == server || (!is_cut && !connected(other)))
+      if (other == server || (connected(server) && !connected(other)))
         continue;
+      const bool is_cut = !connected(server) || side_.contains(server) != side_.contains(other);
       network_.cut(node(server).id(), node(other).id(), is_cut);
       network_.cut(node(other).id(), node(server).id(), is_cut);
     }
   }
 
   std::set<int> connected_;
+  std::set<int> side_;
 };
 
 } // namespace troupe

@@ -22,8 +22,9 @@ caf::behavior collect_effects(std::vector<effect>* all) {
 } // namespace
 
 scripted_hosts::scripted_hosts(factory make, const scripted_options& options)
-    : scripted_group{options.seed, static_cast<int>(options.peers)}, make_{std::move(make)},
-      client_deadline_{options.options.client_deadline} {
+    : scripted_group{options.seed, static_cast<int>(options.peers)}, make_{std::move(make)}, options_{options.options},
+      clients_{runtime_, recorder_, options.seed} {
+  network_.watch([this](const peer_message& message) { ++sent_.at(message.index()); });
   const auto elapsed = [this] { return runtime_.now() - runtime_.started_at(); };
   for (const auto id : ids_)
     add_node(std::make_unique<directory_disk>(chance_.fork(), id, ids_, segment_bytes), [&](stage_node_parts& parts) {
@@ -32,23 +33,17 @@ scripted_hosts::scripted_hosts(factory make, const scripted_options& options)
       parts.options.wall_clock = [elapsed] {
         return (std::chrono::seconds{1'700'000'000} + elapsed()) / std::chrono::microseconds{1};
       };
-      const auto pass_on = [this, id](const auto& message) {
-        if (const auto found = hosts_.find(id); found != hosts_.end())
-          caf::anon_send(found->second.service, message);
-      };
-      parts.on_command = [this, id, pass_on](const applied_command& m) {
-        note_applied(id, m.index, m.term, m.command.view());
-        pass_on(m);
-      };
-      parts.on_snapshot = [this, id, pass_on](const installed_snapshot& m) {
+      parts.on_command = [this, id](const applied_command& m) { note_applied(id, m.index, m.term, m.command.view()); };
+      parts.on_snapshot = [this, id](const installed_snapshot& m) {
         recorder_.note(trace_event::kind::applies, id, "a snapshot of index " + text(m.index), m.term).applied =
             m.index;
-        pass_on(m);
       };
+      parts.next_service = [this, id] { return service_of(id); };
       if (!has_services())
         parts.machine = [this, id](const auto&) {
           const auto& own = hosts_.at(id).machine;
-          return std::make_shared<observed_machine>(own, [this, id, own](const command& c) { observe(id, *own, c); });
+          return std::make_shared<observed_machine>(
+              own, [this, id, own](const command& what, answer_list& answers) { apply(id, *own, what, answers); });
         };
     });
   connect_all();
@@ -76,6 +71,20 @@ const scripted_hosts::host& scripted_hosts::running(peer_id id) {
   return hosts_.at(id);
 }
 
+service_actor scripted_hosts::service_of(peer_id id) const {
+  const auto found = hosts_.find(id);
+  return found != hosts_.end() ? found->second.service : service_actor{};
+}
+
+std::shared_ptr<const scripted_call> scripted_hosts::call_port(peer_id at, operation what, std::string content) {
+  const auto own = node_of(at).alive() ? running(at) : host{};
+  return clients_.call_port(at, own.port, own.client, what, std::move(content));
+}
+
+std::shared_ptr<const scripted_call> scripted_hosts::call_service(peer_id at, caf::message request) {
+  return clients_.call_service(at, std::move(request), [this, id = node_of(at).id()] { return service_of(id); });
+}
+
 // -- lives -----------------------------------------------------------------------------------------------------------
 
 void scripted_hosts::start(peer_id id) try {
@@ -85,11 +94,11 @@ void scripted_hosts::start(peer_id id) try {
   recorder_.note(trace_event::kind::starts, id, {}, own.disk().vote().current_term);
   runtime_.spawn_for(id, [&] {
     has_services() ? start_service(id, made) : start_machine(id, made);
-    made.port =
-        spawn_port(system, placement::scheduled, own.peer(), {}, describe_program(made.machine, {id, ++starts_}));
+    made.port = spawn_port(system, placement::scheduled, own.peer(), {},
+                           describe_program(made.machine, {id, ++starts_}, options_));
     made.client = system.spawn([this] { return collect_effects(&effects_); });
     if (made.machine && made.machine->effects_and_timers() != nullptr)
-      runtime_.tell(spawn_courier(system, caf::actor_cast<governed_peer>(own.peer()), client_deadline_),
+      runtime_.tell(spawn_courier(system, caf::actor_cast<governed_peer>(own.peer()), options_.client_deadline),
                     effect_receiver{made.client});
   });
   own.begin_playing();
@@ -104,6 +113,7 @@ void scripted_hosts::start_machine(peer_id id, host& made) {
   made.machine = std::get<scripted_cluster::machine_factory>(make_)(id);
   if (!made.machine)
     throw std::invalid_argument{"scripted_cluster: the factory has returned no state machine"};
+  comparison_.note_start(id);
   made.level = with_version(highest_feature_level, made.machine->highest_program_version());
   node_of(id).make({}, {{.own = {made.level, made.level}, .wanted = made.level}});
 }
@@ -154,15 +164,13 @@ void scripted_hosts::crash(peer_id id) {
 
 // -- commands --------------------------------------------------------------------------------------------------------
 
-void scripted_hosts::observe(peer_id id, const state_machine& machine, const command& what) {
-  checker_.delivers(id, what.index, what.term, what.content);
-  const auto hash = machine.state_hash();
-  if (const auto first = hashes_.emplace(what.index, hash).first->second; first && hash && first != hash)
-    runtime_.judge().fail("the state of peer " + text(id) + " after index " + text(what.index)
-                          + " differs from an earlier replica's. The state machine is not deterministic, "
-                            "or its snapshot omits something");
+void scripted_hosts::apply(peer_id id, state_machine& machine, const command& what, answer_list& answers) {
+  if (!what.is_timer)
+    checker_.delivers(id, what.index, what.term, what.content);
+  if (const auto difference = comparison_.apply(id, machine, what, answers); !difference.empty())
+    runtime_.judge().fail(difference);
   auto content = what.content;
-  if (typed_parts::has_monitors(machine) && !strip_sender(content) && decode_down_notice(content))
+  if (what.is_timer || (typed_parts::has_monitors(machine) && !strip_sender(content) && decode_down_notice(content)))
     return;
   note_applied(id, what.index, what.term, content);
 }

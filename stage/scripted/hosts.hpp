@@ -2,14 +2,15 @@
 /// Runs a user's state machine or service on each peer of a group, through crashes and restarts.
 #pragma once
 
-#include "actors/port/port.hpp"
-#include "stage/scripted/recorder.hpp"
+#include "stage/scripted/clients.hpp"
+#include "stage/scripted/comparison.hpp"
 #include "troupe/scripted_cluster.hpp"
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <variant>
 #include <vector>
@@ -38,6 +39,16 @@ public:
   /// Does nothing to a peer that is down.
   void crash(peer_id id);
 
+  /// See `scripted_clients`.
+  [[nodiscard]] std::shared_ptr<const scripted_call> call_port(peer_id at, operation what, std::string content);
+  [[nodiscard]] std::shared_ptr<const scripted_call> call_service(peer_id at, caf::message request);
+
+  /// The quality of all ways, those of clients included.
+  [[nodiscard]] const way_quality& quality() const { return clients_.quality; }
+  void set_quality(const way_quality& next) { network_.set_quality(clients_.quality = next); }
+  /// `kind` is an index of `peer_message`.
+  [[nodiscard]] std::uint64_t count_sent(std::size_t kind) const { return sent_.at(kind); }
+
   /// Returns a peer's number in the group. Throws `std::invalid_argument` if there is no such peer.
   [[nodiscard]] int server_of(peer_id id) const;
   [[nodiscard]] stage_node& node_of(peer_id id) { return node(server_of(id)); }
@@ -54,16 +65,19 @@ private:
   void start_service(peer_id id, host& made);
   void end_service(peer_id id, const caf::error& reason);
   void report_levels();
-  void observe(peer_id id, const state_machine& machine, const command& what);
+  [[nodiscard]] service_actor service_of(peer_id id) const;
+  void apply(peer_id id, state_machine& machine, const command& what, answer_list& answers);
   void note_applied(peer_id id, log_index index, term_number term, std::string_view content);
 
   factory make_;
-  duration client_deadline_;
+  peer_options options_;
   script_recorder recorder_{*this};
+  scripted_clients clients_;
   std::map<peer_id, host> hosts_; ///< Of the running peers.
   std::uint64_t starts_ = 0;
   std::map<log_index, std::string> commands_;
-  std::map<log_index, std::optional<std::uint64_t>> hashes_; ///< Of the first state behind each command.
+  replica_comparison comparison_;
+  std::array<std::uint64_t, std::variant_size_v<peer_message>> sent_{};
   std::vector<effect> effects_;
 };
 

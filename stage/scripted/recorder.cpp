@@ -37,11 +37,12 @@ void script_recorder::note_message(trace_event::kind what, std::uint64_t number,
   event.content = summarize(message);
 }
 
-void script_recorder::note_fault(peer_id node, const std::string& words, bool lasts) {
+void script_recorder::note_change(const fault_key& key, const std::string& words, bool lasts) {
+  const auto node = key.first;
   const auto at = note(trace_event::kind::strikes, node, words).at;
-  faults_.erase(node);
+  faults_.erase(key);
   if (lasts)
-    faults_[node] = node == nobody ? words : "node " + text(node) + ' ' + words;
+    faults_[key] = node == nobody ? words : "node " + text(node) + ' ' + words;
   fault_changes_.push_back({{at, trace_.events().size()}, {}});
   for (const auto& [id, each] : faults_)
     fault_changes_.back().faults.push_back(each);

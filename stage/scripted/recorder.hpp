@@ -12,6 +12,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace troupe {
@@ -23,12 +24,19 @@ public:
 
   /// Adds an event, which stays valid until the next one.
   trace_event& note(trace_event::kind what, peer_id node, const std::string& words, term_number term = {});
-  /// Notes a change of a peer's links, or with `nobody` of the network. The diagram lists it while it `lasts`.
-  void note_fault(peer_id node, const std::string& words, bool lasts);
+  /// Notes a change of a peer's links. The diagram lists it while it `lasts`.
+  void note_fault(peer_id node, const std::string& words, bool lasts) { note_change({node, {}}, words, lasts); }
+  /// The same for the whole network. It replaces the last change of that kind.
+  void note_network(const std::string& kind, const std::string& words, bool lasts) {
+    note_change({nobody, kind}, words, lasts);
+  }
   /// Returns the run so far, as a page for a browser.
   [[nodiscard]] std::string diagram(const std::string& title);
 
 private:
+  using fault_key = std::pair<peer_id, std::string>;
+
+  void note_change(const fault_key& key, const std::string& words, bool lasts);
   void note_message(trace_event::kind what, std::uint64_t number, const peer_message& message);
 
   stage_runtime& runtime_;
@@ -36,7 +44,7 @@ private:
   timeline_recorder changes_;
   log_listener listener_;
   std::set<term_number> led_terms_;
-  std::map<peer_id, std::string> faults_; ///< Those in effect.
+  std::map<fault_key, std::string> faults_; ///< Those in effect.
   std::vector<timeline::fault_change> fault_changes_;
 };
 

@@ -3,7 +3,6 @@
 
 #include "messages/program_version.hpp"
 #include "messages/text.hpp"
-#include "stage/report/transcript.hpp"
 #include "stage/scripted/hosts.hpp"
 #include "troupe/assert.hpp"
 
@@ -13,6 +12,7 @@
 #include <cstring>
 #include <fstream>
 #include <optional>
+#include <set>
 
 namespace troupe {
 
@@ -70,11 +70,16 @@ public:
     return highest.second;
   }
 
+  void require_answer_to(operation what) const {
+    require_argument(what == operation::command || !has_services(), "a service answers no reads. Use `ask`");
+  }
+
   outcome execute(operation what, std::string content, peer_id at) {
+    require_answer_to(what);
     outcome result{refusal::no_leader, {}};
     run([&] {
       if (at != nobody || poll(10, [&] { return (at = leader()) != nobody; }))
-        result = node_of(at).alive() ? call_port(what, std::move(content), at) : outcome{refusal::stopped, {}};
+        result = await(call_port(at, what, std::move(content)), at);
     });
     return result;
   }
@@ -110,26 +115,15 @@ private:
            });
   }
 
-  outcome call_port(operation what, std::string content, peer_id at) {
-    const auto note = [&, number = ++operations_](trace_event::kind kind, const std::string& words) {
-      auto& event = recorder().note(kind, at, one_line(words));
-      event.message = event.operation = number;
-    };
-    note(trace_event::kind::asks, content);
-    const auto result = std::make_shared<std::optional<outcome>>();
-    const auto keep = [result](outcome how) { *result = std::move(how); };
-    caf::send_as(running(at).client, running(at).port,
-                 call{what, std::move(content), std::make_shared<awaited_outcome>(keep)});
+  outcome await(const std::shared_ptr<const scripted_call>& call, peer_id at) {
+    const pending_reply<outcome> reply{call, outcome_in};
     const auto deadline = runtime().now() + 2 * options_.options.client_deadline + std::chrono::minutes{1};
-    if (!runtime().run_until(deadline, [&] { return result->has_value(); }))
+    if (!runtime().run_until(deadline, [&] { return reply.is_ready(); }))
       throw story_failed{"an operation at peer " + text(at) + " has no outcome, long after its deadline"};
-    const auto& how = **result;
-    note(trace_event::kind::tells, how.refused ? std::string{in_words(*how.refused)} : how.answer);
-    return how;
+    return reply.get();
   }
 
   scripted_options options_;
-  std::uint64_t operations_ = 0;
   bool has_failed_ = false;
 };
 
@@ -146,7 +140,6 @@ outcome scripted_cluster::submit(std::string command, peer_id at) {
 }
 
 outcome scripted_cluster::read(std::string query, peer_id at) {
-  require_argument(!impl_->has_services(), "a service answers no reads. Let it write to a variable of your test");
   return impl_->execute(operation::query, std::move(query), at);
 }
 
@@ -154,6 +147,21 @@ start_reply scripted_cluster::start(std::string command, peer_id at) {
   start_reply reply{{}, {}, false, refusal::stopped};
   impl_->run([&] { reply = impl_->node_of(at).begin_agreement(shared_bytes{std::move(command)}).value_or(reply); });
   return reply;
+}
+
+std::shared_ptr<const scripted_call> scripted_cluster::begin_operation(operation what, std::string content,
+                                                                       peer_id at) {
+  impl_->require_answer_to(what);
+  std::shared_ptr<const scripted_call> call;
+  impl_->run([&] { call = impl_->call_port(at, what, std::move(content)); });
+  return call;
+}
+
+std::shared_ptr<const scripted_call> scripted_cluster::begin_asking(peer_id at, caf::message request) {
+  require_argument(impl_->has_services(), "these peers have no services. Use `begin_submit` or `begin_read`");
+  std::shared_ptr<const scripted_call> call;
+  impl_->run([&] { call = impl_->call_service(at, std::move(request)); });
+  return call;
 }
 
 void scripted_cluster::disconnect(peer_id id) {
@@ -164,6 +172,18 @@ void scripted_cluster::disconnect(peer_id id) {
 void scripted_cluster::reconnect(peer_id id) {
   impl_->run([&] { impl_->connect(impl_->server_of(id)); });
   impl_->recorder().note_fault(id, "is reconnected", false);
+}
+
+void scripted_cluster::partition(const std::vector<peer_id>& side) {
+  std::set<int> servers;
+  std::string words;
+  for (const auto id : side) {
+    servers.insert(impl_->server_of(id));
+    words += ' ' + text(id);
+  }
+  impl_->run([&] { impl_->partition(std::move(servers)); });
+  impl_->recorder().note_network("partition", side.empty() ? "the partition ends" : "a partition cuts off" + words,
+                                 !side.empty());
 }
 
 void scripted_cluster::crash(peer_id id) {
@@ -177,13 +197,43 @@ void scripted_cluster::restart(peer_id id) {
 
 void scripted_cluster::lose_messages(unsigned percent) {
   require_argument(percent <= 100, "lose_messages takes a percentage from 0 to 100");
-  impl_->run([&] { impl_->network().set_quality({.loss_percent = percent}); });
-  impl_->recorder().note_fault(nobody, std::to_string(percent) + " % of messages are lost", percent > 0);
+  auto next = impl_->quality();
+  next.loss_percent = percent;
+  impl_->run([&] { impl_->set_quality(next); });
+  impl_->recorder().note_network("loss", std::to_string(percent) + " % of messages are lost", percent > 0);
+}
+
+void scripted_cluster::reorder_messages(duration most_delay) {
+  require_argument(most_delay >= duration::zero(), "a delay cannot be negative");
+  auto next = impl_->quality();
+  next.in_order = most_delay == duration::zero();
+  next.most_delay = next.in_order ? way_quality{}.most_delay : most_delay;
+  next.least_delay = std::min(way_quality{}.least_delay, next.most_delay);
+  impl_->run([&] { impl_->set_quality(next); });
+  impl_->recorder().note_network("order", next.in_order ? "messages keep their order" : "messages overtake each other",
+                                 !next.in_order);
 }
 
 void scripted_cluster::advance(duration span) {
   require_argument(span >= duration::zero(), "time cannot go back");
   impl_->run([&] { impl_->sleep(span); });
+}
+
+bool scripted_cluster::run_until(const std::function<bool()>& holds, duration limit) {
+  require_argument(limit >= duration::zero(), "time cannot go back");
+  const auto now = impl_->runtime().now();
+  require_argument(limit < instant::max() - now, "run_until needs a finite limit");
+  bool has_held = false;
+  impl_->run([&] { has_held = impl_->runtime().run_until(now + limit, holds); });
+  return has_held;
+}
+
+duration scripted_cluster::elapsed() const {
+  return impl_->runtime().now() - impl_->runtime().started_at();
+}
+
+std::uint64_t scripted_cluster::count_sent(std::size_t kind) const {
+  return impl_->count_sent(kind);
 }
 
 std::vector<peer_id> scripted_cluster::peers() const {

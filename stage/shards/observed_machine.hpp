@@ -16,21 +16,25 @@ namespace troupe {
 
 class observed_machine final : public state_machine, public fork_source, public part_builder, public composite_machine {
 public:
+  /// `apply_one` must pass each command and timer on to `inner`.
+  observed_machine(std::shared_ptr<state_machine> inner, std::function<void(const command&, answer_list&)> apply_one)
+      : inner_{std::move(inner)}, apply_one_{std::move(apply_one)} {}
+
   /// `announce` is called ahead of an entry, and `observe` behind it. Neither is called for timers.
-  observed_machine(std::shared_ptr<state_machine> inner, std::function<void(const command&)> observe,
-                   std::function<void(const command&)> announce = {})
-      : inner_{std::move(inner)}, observe_{std::move(observe)}, announce_{std::move(announce)} {}
+  observed_machine(const std::shared_ptr<state_machine>& inner, const std::function<void(const command&)>& observe,
+                   const std::function<void(const command&)>& announce = {})
+      : observed_machine{inner, [inner, observe, announce](const command& one, answer_list& answers) {
+                           if (announce && !one.is_timer)
+                             announce(one);
+                           static_cast<void>(inner->apply({&one, 1}, answers));
+                           if (!one.is_timer)
+                             observe(one);
+                         }} {}
 
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
-    if (commands.front().is_timer)
-      return inner_->apply(commands, answers);
     std::size_t done = 0;
-    for (; done < commands.size() && (done == 0 || !answers.is_full()); ++done) {
-      if (announce_)
-        announce_(commands[done]);
-      static_cast<void>(inner_->apply(commands.subspan(done, 1), answers));
-      observe_(commands[done]);
-    }
+    for (; done < commands.size() && (done == 0 || !answers.is_full()); ++done)
+      apply_one_(commands[done], answers);
     return done;
   }
 
@@ -68,8 +72,7 @@ public:
 
 private:
   std::shared_ptr<state_machine> inner_;
-  std::function<void(const command&)> observe_;
-  std::function<void(const command&)> announce_;
+  std::function<void(const command&, answer_list&)> apply_one_;
 };
 
 } // namespace troupe

@@ -8,13 +8,19 @@ target_compile_definitions(lock_server_1 PRIVATE LOCKS_VERSION_1)
 add_executable(lock_client ${examples}/locks/lock_client.cpp)
 add_executable(sql_node ${examples}/sqlite/main.cpp ${examples}/sqlite/database.cpp ${examples}/sqlite/sql_machine.cpp)
 add_executable(bank_branches ${examples}/bank/bank.cpp ${examples}/bank/branches.cpp)
+add_executable(kv_server ${examples}/kv_service/server.cpp)
+add_executable(kv_client ${examples}/kv_service/client.cpp)
+add_executable(kv_test ${examples}/kv_service/lab_3_test.cpp)
+target_link_libraries(kv_server PRIVATE troupe_actors CAF::io)
+target_link_libraries(kv_client PRIVATE CAF::io)
+target_link_libraries(kv_test PRIVATE troupe_stage_scripted troupe_stage doctest::doctest)
 target_link_libraries(bank_branches PRIVATE troupe_actors)
 target_link_libraries(replicated_counter PRIVATE troupe_actors)
 target_link_libraries(lock_server PRIVATE troupe_app_reporting CAF::io)
 target_link_libraries(lock_server_1 PRIVATE troupe_app_reporting CAF::io)
 target_link_libraries(lock_client PRIVATE CAF::io)
 target_link_libraries(sql_node PRIVATE troupe_actors SQLite::SQLite3)
-foreach(name replicated_counter lock_server lock_server_1)
+foreach(name replicated_counter lock_server lock_server_1 kv_server kv_test)
   target_precompile_headers(${name} REUSE_FROM troupe_actors)
 endforeach()
 
@@ -23,12 +29,14 @@ add_executable(examples_tests $<TARGET_OBJECTS:troupe_tests_main> examples_test.
 target_link_libraries(examples_tests PRIVATE doctest::doctest troupe_messages SQLite::SQLite3)
 target_compile_definitions(examples_tests PRIVATE TROUPE_EXAMPLES="$<TARGET_FILE_DIR:sql_node>"
                                                   TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>")
-add_dependencies(examples_tests raft_peer replicated_counter troupe lock_server lock_server_1 lock_client sql_node bank_branches disk_shim)
-foreach(name replicated_counter lock_server lock_server_1 lock_client sql_node bank_branches examples_tests)
+add_dependencies(examples_tests raft_peer replicated_counter troupe lock_server lock_server_1 lock_client sql_node bank_branches disk_shim
+                 kv_server kv_client)
+foreach(name replicated_counter lock_server lock_server_1 lock_client sql_node bank_branches kv_server kv_client kv_test examples_tests)
   troupe_cold(${name})
 endforeach()
 doctest_discover_tests(examples_tests PROPERTIES TIMEOUT 900 LABELS examples
                        SKIP_REGULAR_EXPRESSION "skipped: this test needs")
+doctest_discover_tests(kv_test TEST_PREFIX "kv_service " PROPERTIES TIMEOUT 900 LABELS scripted)
 
 set(name "The lock service upgrades host by host, and can be seen into")
 add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env TROUPE_PROGRAM=$<TARGET_FILE:troupe>

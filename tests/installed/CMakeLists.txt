@@ -34,6 +34,13 @@ troupe_example_builds(raft_peer)
 troupe_example_builds(locks)
 troupe_example_builds(sqlite)
 troupe_example_builds(failover_test)
+troupe_example_builds(kv_service)
+
+add_test(NAME "installed: the key/value service passes the hardest scenario of lab 3"
+         COMMAND ${CMAKE_COMMAND} -E env ${CMAKE_CURRENT_BINARY_DIR}/kv_service/kv_test --test-case=3B-9:*)
+set_tests_properties("installed: the key/value service passes the hardest scenario of lab 3"
+                     PROPERTIES FIXTURES_REQUIRED kv_service_program TIMEOUT 300 LABELS installed
+                                FAIL_REGULAR_EXPRESSION "test cases: +0 ")
 
 add_test(NAME "installed: the manual's doctest suite passes"
          COMMAND ${CMAKE_COMMAND} -E env ${CMAKE_CURRENT_BINARY_DIR}/failover_test/failover_test)

@@ -1,7 +1,7 @@
 #include "tests/labs/kv_service.hpp"
 
-#include "troupe/linearizability.hpp"
 #include "tests/app/resp_text.hpp"
+#include "troupe/linearizability.hpp"
 
 #include <algorithm>
 #include <numeric>

@@ -3,11 +3,11 @@
 #pragma once
 
 #include "app/workloads/served/simulated_nodes.hpp"
-#include "troupe/history.hpp"
 #include "stage/checkers/register_model.hpp"
 #include "stage/cluster/node.hpp"
 #include "stage/network/network.hpp"
 #include "tests/support/logs.hpp"
+#include "troupe/history.hpp"
 
 #include <cstdint>
 #include <functional>

@@ -82,7 +82,7 @@ class Scripts(unittest.TestCase):
     def test_labs_refuses_a_typo_before_it_installs(self):
         self.write("broken-setup")
         self.write("tests/stories/course_2a.cpp", 'TEST_CASE("2A-1: one")')
-        for typo in "2E", "2A-2", "2", "--all":
+        for typo in "2E", "2A-2", "2", "3", "--all":
             self.assertIn("no part or test", self.call("script/labs", typo, code=2))
         self.assertIn("the seed must", self.call("script/labs", "2A", code=2, TROUPE_SEED="0"))
         self.assertIn("minutes", self.call("script/labs", "2a", "2A-1", code=1))

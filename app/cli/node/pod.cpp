@@ -1,8 +1,8 @@
 #include "app/cli/node/pod.hpp"
 
-#include "actors/log_throttle.hpp"
 #include "actors/link/socket.hpp"
 #include "actors/log_quotes.hpp"
+#include "actors/log_throttle.hpp"
 #include "actors/logging.hpp"
 #include "actors/members/remedies.hpp"
 #include "app/cli/options/plain_text.hpp"
