@@ -1,7 +1,7 @@
 #include "actors/replicator/progress.hpp"
 
 #include "messages/disk_write.hpp"
-#include "messages/mutant.hpp"
+#include "messages/mutant_names.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -16,6 +16,8 @@ constexpr std::size_t probe_bytes = std::size_t{64} << 10;
 constexpr std::size_t quick_bytes = std::size_t{256} << 10;
 /// Unanswered heartbeats that are remembered, at most.
 constexpr std::size_t max_remembered = 4096;
+/// Nor is one remembered for more election timeouts than this. In a thin link, it may wait behind a whole window.
+constexpr int timeouts_remembered = 30;
 /// In a row. A network that is down may fail each call at once, and trying again as quickly would keep everybody busy:
 /// then heartbeats feel for the follower, and nothing else goes until one is answered.
 constexpr unsigned most_losses = 1;
@@ -55,6 +57,9 @@ std::optional<progress::sent_request> progress::take_sent(std::uint64_t number) 
   const auto sent = *found;
   forget(*found);
   in_flight_.erase(found);
+  // Heartbeats that left much earlier are lost, unless they wait behind entries.
+  while (!in_flight_.empty() && in_flight_.front().entries == 0 && given_up_at(in_flight_.front()) <= sent.sent_at)
+    in_flight_.pop_front();
   return sent;
 }
 
@@ -87,6 +92,7 @@ void progress::hear(const std::optional<sent_request>& sent, std::uint64_t read_
                               is_follower_full_};
   if (sent)
     out_.heard->times = times;
+  out_.heard->is_rolled_back = is_rolled_back_;
 }
 
 void progress::handle(const append_reply& reply) {
@@ -97,7 +103,11 @@ void progress::handle(const append_reply& reply) {
   const bool lacks_room = sent && reply.is_full && !reply.success && reply.conflict.index == log_index{}
       && reply.last >= sent->previous.index;
   is_held_back_ = is_held_back_ || lacks_room;
-  if (lacks_room && !transfer()) {
+  if (sent && shows_rollback(reply, *sent)) {
+    is_rolled_back_ = true;
+    give_up_transfer();
+    give_up_in_flight();
+  } else if (lacks_room && !transfer()) {
     give_up_in_flight();
     move_to(std::max(match_, sent->previous.index).next());
   } else if (reply.success && reply.match <= last_) {
@@ -110,6 +120,16 @@ void progress::handle(const append_reply& reply) {
   }
   hear(sent, reply.read_round, reply.times);
   out_.heard->applied = reply.applied;
+}
+
+// A follower never loses an entry that it has acknowledged, unless it declares the loss. Then it gets a new replicator.
+// For example, it acknowledges entry 90, and then heartbeat 7 leaves. The follower refuses it: its log ends at 70.
+// So its machine was reverted. Heartbeat 6 left before the acknowledgement came, and its refusal may just be late.
+// A refusal of entries proves nothing either: a follower whose disk hangs names only its durable entries in it.
+bool progress::shows_rollback(const append_reply& reply, const sent_request& sent) {
+  if (reply.success || sent.last != sent.previous || TROUPE_MUTANT(rollback_unnoticed))
+    return false;
+  return reply.last < sent.match || (reply.conflict.index != log_index{} && sent.previous.index <= sent.match);
 }
 
 // What a success proves holds for the rest of the term, however late it comes.
@@ -192,7 +212,8 @@ void progress::handle(troupe::notice_due) {
 
 void progress::tick() {
   expire();
-  if (now_ >= try_again_at_) {
+  const bool tries_again = now_ >= try_again_at_;
+  if (tries_again) {
     try_again_at_ = now_ + options_.times.heartbeat;
     is_held_back_ = false;
     if (transfer() && transfer()->is_gone())
@@ -202,14 +223,15 @@ void progress::tick() {
   }
   send_what_may_go();
   const bool notice = notice_due_ && now_ >= *notice_due_;
-  if (may_speak() && (now_ >= next_beat() || notice)) {
+  const bool beats = now_ >= next_beat() || notice;
+  if (may_speak() && beats)
     send_heartbeat();
-    // This one stays behind the entries on the link: a refusal or a success tells which of the request and the answer
-    // was lost.
-    if (are_entries_overdue())
-      send({}, *previous_);
-  } else if (now_ >= next_beat())
+  else if (now_ >= next_beat())
     last_told_at_ = now_; // Silenced: look again one interval later.
+  // This one stays behind the entries on the link: a refusal or a success tells which of the request and the answer
+  // was lost. It also leaves while steady reads keep the next heartbeat from falling due.
+  if (may_speak() && (beats || tries_again) && are_entries_overdue())
+    send({}, *previous_);
 }
 
 // -- what to send ----------------------------------------------------------------------------------------------------
@@ -283,6 +305,8 @@ bool progress::gathers(instant since) {
 }
 
 void progress::send_entries() {
+  if (is_rolled_back_)
+    return;
   if (transfer())
     return advance_transfer();
   fetch_if_needed();
@@ -309,6 +333,7 @@ void progress::send(std::vector<entry_batch> batches, log_position previous) {
   sent_request sent;
   sent.number = ++number_;
   sent.previous = sent.last = previous;
+  sent.match = match_;
   sent.sent_at = now_;
   for (const auto& batch : batches) {
     sent.bytes += batch.size_bytes();
@@ -345,8 +370,9 @@ void progress::send(std::vector<entry_batch> batches, log_position previous) {
 
 void progress::remember(const sent_request& sent) {
   in_flight_.push_back(sent);
-  if (in_flight_.size() > max_remembered && in_flight_.front().entries == 0)
-    in_flight_.pop_front();
+  if (in_flight_.size() > max_remembered)
+    if (const auto oldest = std::ranges::find(in_flight_, 0U, &sent_request::entries); oldest != in_flight_.end())
+      in_flight_.erase(oldest);
   if (!transfer() && in_flight_bytes_ <= quick_bytes)
     note_told();
 }
@@ -395,19 +421,23 @@ instant progress::given_up_at(const sent_request& sent) const {
   return sent.sent_at + options_.times.election_timeout_max * (1 + usual_writes);
 }
 
+// Time alone resends nothing: only a refusal or a `lost_request` does. For example, 8 MB wait in a link of 1 MB/s.
+// The last of them arrive after 8 s. Resent after one election timeout, they would only wait behind themselves.
+// A probe does leave the window by time, or a lost one would block it. Its entries are still in the outbox.
 void progress::expire() {
-  bool lost_entries = false;
-  while (!in_flight_.empty() && now_ >= given_up_at(in_flight_.front())) {
-    lost_entries = lost_entries || in_flight_.front().entries > 0;
-    forget(in_flight_.front());
-    in_flight_.pop_front();
+  for (auto& request : in_flight_) {
+    if (request.entries == 0 || now_ < given_up_at(request))
+      continue;
+    if (TROUPE_MUTANT(resends_by_time)) {
+      move_to(is_streaming() ? match_.next() : next_);
+      give_up_in_flight();
+    } else if (!is_streaming() || request.number <= given_up_) {
+      forget(request);
+    }
   }
-  if (!lost_entries)
-    return;
-  const bool streamed = is_streaming();
-  give_up_in_flight();
-  if (streamed)
-    move_to(match_.next()); // A probe stays where it is, and goes out once more.
+  const auto long_ago = now_ - timeouts_remembered * options_.times.election_timeout_max;
+  if (!in_flight_.empty() && in_flight_.front().sent_at < long_ago)
+    std::erase_if(in_flight_, [&](const sent_request& sent) { return sent.entries == 0 && sent.sent_at < long_ago; });
 }
 
 /// What is on its way will not arrive in order: feel anew for where the logs agree.

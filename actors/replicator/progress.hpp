@@ -77,6 +77,7 @@ private:
     std::uint64_t number = 0;
     log_position previous;
     log_position last; ///< Of its entries; equal to `previous` for a heartbeat.
+    log_index match;   ///< What the follower had acknowledged when it left.
     std::size_t bytes = 0;
     std::size_t entries = 0; ///< 0 for a heartbeat, and for what is given up: its answer still shows contact.
     instant sent_at{};
@@ -111,6 +112,7 @@ private:
   void send_heartbeat();
   [[nodiscard]] log_position heartbeat_position() const;
   [[nodiscard]] bool are_entries_overdue() const;
+  [[nodiscard]] static bool shows_rollback(const append_reply& reply, const sent_request& sent);
   void note_success(const append_reply& reply, const sent_request* sent);
   void note_refusal(const append_reply& reply, const sent_request& sent);
   void forget(sent_request& sent);
@@ -159,6 +161,7 @@ private:
   bool fetching_ = false;
   bool is_follower_full_ = false; ///< Its disk takes no commands; it is asked again with each heartbeat.
   bool is_held_back_ = false;     ///< Until then.
+  bool is_rolled_back_ = false;   ///< Only heartbeats go from then on. The leader decides when to refill it.
   unsigned losses_ = 0;           ///< Requests known to be lost since the last answer.
 
   std::deque<sent_request> in_flight_; ///< In order of number; heartbeats, too.

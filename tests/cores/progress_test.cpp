@@ -177,7 +177,7 @@ TEST_CASE("N18 a success is proof however late it comes") {
   const auto request = r.sends_one();
   for (int i = 0; i < 11; ++i) {
     r.leads();
-    r.wait(100ms); // It leaves the window after one election timeout.
+    r.wait(100ms);
   }
   (void)r.sent();
   (void)r.reports();
@@ -226,7 +226,7 @@ TEST_CASE("an answer that comes after its request was reported lost counts all t
   }
 }
 
-TEST_CASE("a request of many megabytes is given the time it takes before it is sent again") {
+TEST_CASE("a request of many megabytes is not sent again while it takes its time") {
   lone_replicator r{at(4, 10)};
   r.agrees();
   r.leads(0, {batch(5, 11, {std::string(std::size_t{32} << 20, 'x')})});
@@ -294,6 +294,124 @@ TEST_CASE(
   CHECK(again.previous == at(5, 11));
   r.answers(again, true, 14);
   CHECK(r.core().match() == log_index{14});
+}
+
+TEST_CASE("time alone resends no entries, and a late refusal still does") {
+  lone_replicator r{at(4, 10)};
+  r.agrees();
+  r.leads(0, {batch(5, 11, {"a"})});
+  (void)r.sends_one();
+  r.wait(100ms);
+  const auto behind_entry = r.sent().back();
+  for (int i = 0; i < 100; ++i) {
+    r.leads();
+    r.wait(100ms);
+    r.answers(r.sent().front(), true, 10); // This heartbeat overtakes the entry.
+  }
+  CHECK(r.core().next() == log_index{12});
+  CHECK(r.core().requests_in_flight() == 1);
+  r.answers(behind_entry, false, 0, {}, 10);
+  CHECK(r.core().next() == log_index{11});
+}
+
+TEST_CASE("a lost request is found although reads keep each heartbeat from falling due") {
+  lone_replicator r{at(4, 10)};
+  r.agrees();
+  r.leads(0, {batch(5, 11, {"a"})});
+  for (std::uint64_t round = 1; round <= 6; ++round) {
+    r.leads(0, {}, round);
+    r.wait(50ms);
+  }
+  const auto sent = r.sent();
+  const auto behind_entry = std::ranges::find(sent, at(5, 11), &append_entries::previous);
+  REQUIRE(behind_entry != sent.end());
+  r.answers(*behind_entry, false, 0, {}, 10);
+  CHECK(r.core().next() == log_index{11});
+}
+
+TEST_CASE("a lost probe leaves the window") {
+  peer_options options;
+  options.limits.in_flight_requests = 1;
+  lone_replicator r{at(4, 10), options};
+  r.leads(0, {batch(5, 11, {"a"})});
+  REQUIRE(r.sends_one().batches.size() == 1);
+  r.wait(100ms);
+  r.answers(r.sends_one(), true, 10);
+  REQUIRE(r.core().is_streaming());
+  for (int i = 0; i < 10; ++i) {
+    r.leads();
+    r.wait(100ms);
+  }
+  CHECK(r.core().next() == log_index{12});
+}
+
+TEST_CASE("heartbeats are forgotten also behind entries that get no reply") {
+  lone_replicator r{at(4, 10)};
+  r.agrees();
+  r.leads(0, {batch(5, 11, {"a"})});
+  (void)r.sends_one();
+  r.leads(0, {}, 1);
+  const auto oldest = r.sends_one();
+  SUBCASE("when they are too many") {
+    for (std::uint64_t round = 2; round < 5000; ++round)
+      r.leads(0, {}, round);
+  }
+  SUBCASE("when they are too old") {
+    r.wait(31s);
+  }
+  r.answers(oldest, false, 0, {}, 10);
+  CHECK(r.core().stale_replies() == 1);
+  CHECK(r.core().requests_in_flight() == 1);
+}
+
+SCENARIO("a follower that lacks an acknowledged entry is rolled back") {
+  lone_replicator r{at(4, 10)};
+  r.agrees();
+  r.leads(0, {batch(5, 11, {"a"})});
+  const auto entry = r.sends_one();
+  r.wait(100ms);
+  const auto early = r.sent().back();
+  r.answers(entry, true, 11);
+  r.wait(100ms);
+  const auto later = r.sends_one();
+  REQUIRE(early.previous == later.previous);
+  const auto is_rolled_back = [&] { return r.reports().value().is_rolled_back; };
+  WHEN("its log has become shorter") {
+    r.answers(later, false, 0, {}, 10);
+    CHECK(is_rolled_back());
+    r.leads(0, {batch(5, 12, {"b"})});
+    r.wait(100ms);
+    const auto beat = r.sends_one(); // It gets neither entries nor a snapshot.
+    CHECK(beat.batches.empty());
+    CHECK_FALSE(r.asks_for());
+    r.answers(beat, true, 11);
+    CHECK(is_rolled_back());
+  }
+  WHEN("its log has an older entry there") {
+    r.answers(later, false, 0, at(4, 8), 20);
+    CHECK(is_rolled_back());
+  }
+  WHEN("a heartbeat behind later entries shows it") {
+    r.leads(0, {batch(5, 12, {"b"})});
+    r.wait(100ms);
+    r.answers(r.sent().back(), false, 0, {}, 10);
+    CHECK(is_rolled_back());
+  }
+  WHEN("but not if the acknowledgement has overtaken the refusal") {
+    r.answers(early, false, 0, {}, 10);
+    CHECK_FALSE(is_rolled_back());
+  }
+  WHEN("nor if it lacks only later entries") {
+    r.leads(0, {batch(5, 12, {"b"})});
+    r.wait(100ms);
+    r.answers(r.sent().back(), false, 0, at(4, 12), 20);
+    CHECK_FALSE(is_rolled_back());
+  }
+  WHEN("nor if it refuses entries while its disk hangs over a snapshot") {
+    r.leads(0, {batch(5, 12, {"b"})});
+    r.answers(r.sends_one(), false, 0, {}, 0);
+    CHECK_FALSE(is_rolled_back());
+  }
 }
 
 TEST_CASE("a lost answer is made good by the next heartbeat") {
