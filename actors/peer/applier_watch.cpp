@@ -51,9 +51,8 @@ std::optional<raft_event::yield> applier_watch::compare_with_followers() {
     const auto found = earlier.find(id);
     ahead_[id] = found != earlier.end() && found->second.index > applied_ ? found->second : head_start{index, now};
   }
-  const auto better = std::ranges::find_if(ahead_, [&](const auto& each) {
-    return now - each.second.since >= timeout() && leading.could_lead(each.first);
-  });
+  const auto better = std::ranges::find_if(
+      ahead_, [&](const auto& each) { return now - each.second.since >= timeout() && leading.could_lead(each.first); });
   if (better == ahead_.end() || leading.is_handing_over() || !handovers_.try_begin(now))
     return std::nullopt;
   peer_.log(fact::weight::warn, "event=apply_behind follower=", better->first,

@@ -370,13 +370,23 @@ SCENARIO("E8 a leader that hears of no quorum for an election timeout steps down
   CHECK(peer.leadership_ended);
 }
 
+namespace {
+
+/// Both followers have the whole log, so entries commit without the leader's disk.
+void followers_keep_up(lone_peer& peer) {
+  peer.hears_of_follower(2, peer.last());
+  peer.hears_of_follower(3, peer.last());
+}
+
+} // namespace
+
 SCENARIO("law 5: a leader whose disk hangs lets its lease lapse and steps down - an idle disk is alive") {
   lone_peer peer;
   peer.becomes_leader();
   peer.disk_catches_up();
   for (int i = 0; i < 30; ++i) {
     peer.wait(100ms);
-    peer.hears_of_follower(2, 1);
+    followers_keep_up(peer);
   }
   REQUIRE(peer.core().is_leader());
   const auto asked = peer.now();
@@ -385,7 +395,7 @@ SCENARIO("law 5: a leader whose disk hangs lets its lease lapse and steps down -
   CHECK(peer.last_output().news->lease_until == asked + 500ms);
   for (int i = 0; i < 4; ++i) {
     peer.wait(100ms);
-    peer.hears_of_follower(2, 1);
+    followers_keep_up(peer);
     REQUIRE(peer.core().is_leader());
   }
   peer.wait(100ms);
@@ -410,7 +420,7 @@ SCENARIO("law 5: a disk with much to write is given some at a time, and keeps it
   REQUIRE(writes.size() == 3);
   const auto hundreds_of_ms = [&](int count) {
     for (int i = 0; i < count; ++i) {
-      peer.hears_of_follower(2, 1);
+      followers_keep_up(peer);
       peer.wait(100ms);
     }
   };
@@ -435,7 +445,7 @@ SCENARIO("law 5: a disk that is given one large entry has time in proportion") {
   REQUIRE(peer.proposes(std::string(std::size_t{32} << 20, 'x')).first);
   const auto is_leader_after = [&](duration span) {
     for (auto passed = 0ms; passed < span; passed += 100ms) {
-      peer.hears_of_follower(2, 1);
+      followers_keep_up(peer);
       peer.wait(100ms);
     }
     return peer.core().is_leader();
@@ -456,7 +466,7 @@ SCENARIO("a leader that was paused says so, and blames neither its disk nor the 
   lone_peer peer;
   peer.becomes_leader();
   peer.disk_catches_up();
-  peer.hears_of_follower(2, 1);
+  followers_keep_up(peer);
   const auto said = [&] {
     std::string all;
     for (const auto& each : peer.last_output().facts)
@@ -478,7 +488,7 @@ SCENARIO("a leader that was paused says so, and blames neither its disk nor the 
   GIVEN("a disk that hangs while the peer is awake") {
     (void)peer.proposes("never durable");
     for (int i = 0; i < 5; ++i) {
-      peer.hears_of_follower(2, 1);
+      followers_keep_up(peer);
       peer.wait(100ms);
     }
     CHECK(said().find("event=step_down reason=disk_stalled") != std::string::npos);

@@ -180,6 +180,12 @@ std::string scenario_for(mutant awake) {
   case mutant::K10: return "stage/scenarios/lease-changing-members.scenario";
   case mutant::K11: return "stage/scenarios/lease-paused-heir.scenario";
   case mutant::K12: return "stage/scenarios/lease-refused-candidate.scenario";
+  case mutant::U1: return "stage/scenarios/slow-disks.scenario";
+  case mutant::U2: return "stage/scenarios/slow-disks-election.scenario";
+  case mutant::U3: return "stage/scenarios/slow-voter.scenario";
+  case mutant::U4: return "stage/scenarios/stuck-applier.scenario";
+  case mutant::U5: return "stage/scenarios/lagging-follower.scenario";
+  case mutant::U6: return "stage/scenarios/stuck-appliers.scenario";
   default: return {};
   }
 }

@@ -160,6 +160,26 @@ struct evaluating_leader {
 
 } // namespace
 
+TEST_CASE_FIXTURE(evaluating_leader, "A leader that yields refuses the requests that wait for its stuck applier") {
+  request();
+  request();
+  wait(1s);
+  REQUIRE(asked.size() == 1);
+  REQUIRE(leader.last() == 1);
+  leader.hears(raft_event::yield{log_index{1}});
+  finish_step();
+  CHECK(leader.last() == 3);
+  CHECK(reports.back().phase == evaluation_phase::ended);
+  commit();
+  wait(4s); // Nobody takes over, and the applier wakes.
+  REQUIRE_FALSE(leader.core().is_handing_over());
+  answer({command_of("too late")});
+  request();
+  CHECK(leader.last() == 3);
+  REQUIRE(asked.size() == 2);
+  CHECK(asked.back().epoch > asked.front().epoch);
+}
+
 TEST_CASE_FIXTURE(scribe_applier, "A long result takes effect with its last entry, and no snapshot falls before that") {
   const auto result = evaluate(1, command_of("?0123456789"));
   CHECK(result.block.count == 0);

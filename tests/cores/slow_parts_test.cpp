@@ -1,0 +1,343 @@
+// Slow disks, appliers that lag, and followers that were rolled back (docs/decisions/0047-slow-parts.md).
+#include "messages/link_codec.hpp"
+#include "tests/cores/lone_peer.hpp"
+
+namespace troupe::test::slow_parts_test {
+
+namespace {
+
+/// A leader that has committed and applied its first entry. All followers have that entry.
+struct led_group {
+  explicit led_group(std::uint64_t size = 3, peer_options options = {}) : peer{1, size, {}, std::move(options)} {
+    peer.becomes_leader();
+    peer.disk_catches_up();
+    for (std::uint64_t id = 2; id <= size; ++id)
+      replies(id, 1, 1);
+    peer.core().set_applied(log_index{1}, std::nullopt);
+    peer.forgets_what_it_said();
+  }
+
+  [[nodiscard]] follower_heard report_of(std::uint64_t id, std::uint64_t match) const {
+    follower_heard report{peer_id{id}, peer.state().term(), peer.follower(id).incarnation, log_index{match}};
+    report.sent_at = peer.now();
+    report.times = follower_times{.stamp = 1};
+    return report;
+  }
+
+  void replies(std::uint64_t id, std::uint64_t match, std::optional<std::uint64_t> applied = {}) {
+    auto report = report_of(id, match);
+    if (applied)
+      report.applied = log_index{*applied};
+    peer.hears(report);
+  }
+
+  void is_rolled_back(std::uint64_t id) {
+    auto report = report_of(id, 1);
+    report.is_rolled_back = true;
+    peer.hears(report);
+  }
+
+  /// Returns how long the peer goes on leading, up to a minute. Follower 2 keeps replying with `match`.
+  duration leads_for(std::uint64_t match) {
+    const auto began = peer.now();
+    while (peer.core().is_leader() && peer.now() - began < 1min) {
+      if (!peer.core().leadership()->followers().empty())
+        replies(2, match);
+      peer.wait(100ms);
+    }
+    return peer.now() - began;
+  }
+
+  lone_peer peer;
+};
+
+vote_reply grant(const request_vote& request) {
+  const auto term = request.pre_vote ? request.about.term.before() : request.about.term;
+  return {{{}, request.about.to, request.about.from, term}, request.round, request.pre_vote, true};
+}
+
+/// Lets the peer win its pre-vote. Its own vote then awaits the disk.
+void stands(lone_peer& peer) {
+  peer.waits_in_vain_for_a_leader();
+  peer.hears(grant(peer.requests_for_votes().back()));
+}
+
+/// Returns how long it takes until the peer requests pre-votes.
+duration until_pre_vote(lone_peer& peer) {
+  const auto began = peer.now();
+  for (; peer.now() - began < 1min; peer.wait(10ms))
+    if (std::ranges::any_of(peer.requests_for_votes(), &request_vote::pre_vote))
+      break;
+  return peer.now() - began;
+}
+
+} // namespace
+
+// -- disks -----------------------------------------------------------------------------------------------------------
+
+TEST_CASE_FIXTURE(led_group, "A leader waits ten timeouts for its disk while commits are slow") {
+  REQUIRE(peer.proposes("never durable").first);
+  SUBCASE("the followers are slow too") {
+    CHECK(leads_for(1) == 5s);
+  }
+  SUBCASE("the followers commit at once") {
+    replies(3, 2);
+    CHECK(leads_for(2) == 500ms);
+  }
+}
+
+TEST_CASE_FIXTURE(led_group, "A leader's patience ends ten timeouts after the last slow commit") {
+  REQUIRE(peer.proposes("slow").first);
+  peer.wait(300ms);
+  peer.disk_catches_up();
+  replies(2, 2);
+  for (int i = 0; i < 40; ++i) {
+    peer.wait(100ms);
+    replies(2, 2);
+  }
+  REQUIRE(peer.proposes("never durable").first);
+  replies(3, 3);
+  CHECK(leads_for(3) == 1s);
+}
+
+TEST_CASE("A leader that nobody could replace ignores its disk's stalls") {
+  for (const std::uint64_t size : {1, 2}) {
+    led_group group{size};
+    REQUIRE(group.peer.proposes("never durable").first);
+    CHECK(group.leads_for(1) == 1min);
+  }
+}
+
+TEST_CASE("The election timer waits for the peer's own vote, and then for the others' disks") {
+  lone_peer peer;
+  SUBCASE("of a candidate") {
+    stands(peer);
+  }
+  SUBCASE("of a voter") {
+    peer.hears(asks_for_vote(2, 1));
+  }
+  for (int i = 0; i < 12; ++i)
+    peer.wait(100ms);
+  peer.disk_catches_up();
+  const auto waited = until_pre_vote(peer);
+  CHECK(waited >= 500ms + 1200ms);
+  CHECK(waited <= 1s + 5 * 1200ms);
+}
+
+TEST_CASE("A quick vote leaves the election timer alone, and a hang adds a bounded wait") {
+  for (const auto& [took, most] : {std::pair<duration, duration>{250ms, 750ms}, {1h, 11s}}) {
+    lone_peer peer;
+    stands(peer);
+    peer.wait(took);
+    peer.disk_catches_up();
+    const auto late_by = until_pre_vote(peer) - most;
+    CHECK(late_by <= 0ms);
+  }
+}
+
+TEST_CASE("A vote counts during the pre-votes that follow its election") {
+  lone_peer peer;
+  stands(peer);
+  peer.disk_catches_up();
+  auto late = grant(peer.requests_for_votes().front());
+  peer.waits_in_vain_for_a_leader();
+  peer.waits_in_vain_for_a_leader();
+  REQUIRE(peer.core().candidacy()->is_pre_vote());
+  bool wins = false;
+  SUBCASE("it wins") {
+    wins = true;
+  }
+  SUBCASE("not if it is a pre-vote") {
+    late.pre_vote = true;
+  }
+  SUBCASE("not in a later election") {
+    stands(peer);
+    peer.disk_catches_up();
+    peer.waits_in_vain_for_a_leader();
+  }
+  SUBCASE("not after the peer has led that term") {
+    peer.hears(late);
+    REQUIRE(peer.core().is_leader());
+    peer.disk_catches_up();
+    peer.waits_in_vain_for_a_leader();
+    peer.waits_in_vain_for_a_leader();
+    REQUIRE(peer.core().is_candidate());
+  }
+  peer.hears(late);
+  CHECK(peer.core().is_leader() == wins);
+}
+
+// -- appliers --------------------------------------------------------------------------------------------------------
+
+TEST_CASE("A backlog's age is that of its oldest entry") {
+  apply_backlog backlog;
+  const instant began{1h};
+  for (std::uint64_t i = 1; i <= 100'000; ++i)
+    backlog.note_commit(log_index{i}, began + i * 1ms);
+  const auto now = began + 100s;
+  CHECK(backlog.waited(now) == 100s - 1ms);
+  backlog.note_applied(log_index{50'000});
+  CHECK(backlog.waited(now) >= 50s - 1ms);
+  CHECK(backlog.waited(now) <= 54s);
+  backlog.note_applied(log_index{100'000});
+  backlog.note_commit(log_index{100'000}, now);
+  CHECK(backlog.waited(now + 1s) == 0s);
+}
+
+TEST_CASE("A follower reports what it has applied, and only link version 5 carries that") {
+  lone_peer peer;
+  peer.hears(sends_entries(2, 1, at(0, 0), {batch(1, 1, {"a", "b"})}, 2));
+  peer.disk_catches_up();
+  CHECK(peer.says<append_reply>().applied == log_index{});
+  peer.core().set_applied(log_index{1}, std::nullopt);
+  peer.hears(sends_entries(2, 1, at(1, 2), {}, 2));
+  auto reply = peer.says<append_reply>();
+  const auto decoded = [](const encoded_message& sent) {
+    return std::get<append_reply>(decode(sent.type, sent.group, sent.head, {}).value());
+  };
+  for (const auto& times : {follower_times{}, follower_times{7, 9}, follower_times{7, 9, 20ms}}) {
+    reply.times = times;
+    CHECK(decoded(encode_with_applied(reply)).applied == log_index{1});
+    CHECK(decoded(encode_with_applied(reply)).times == times);
+    CHECK_FALSE(decoded(encode_with_times(reply)).applied);
+    CHECK(decoded(encode_with_times(reply)).times == times);
+    CHECK_FALSE(decoded(encode(reply)).applied);
+  }
+}
+
+TEST_CASE("A follower of group 0 defers its election only for a backlog that is older than a timeout") {
+  for (const bool is_old : {false, true}) {
+    CAPTURE(is_old);
+    lone_peer peer;
+    peer.hears(sends_entries(2, 1, at(0, 0), {batch(1, 1, {"slow"})}, 1));
+    peer.disk_catches_up();
+    peer.wait(400ms);
+    peer.hears(sends_entries(2, 1, at(1, 1), {}, 1));
+    peer.wait(is_old ? 200ms : 0ms);
+    peer.hears(raft_event::time_out{});
+    peer.wait(0ms);
+    CHECK(until_pre_vote(peer) == (is_old ? 1s : 0s));
+  }
+}
+
+TEST_CASE_FIXTURE(led_group, "An unnamed transfer prefers the highest applied index") {
+  REQUIRE(peer.proposes("x").first);
+  replies(2, 2, 1);
+  replies(3, 2, 2);
+  REQUIRE(peer.hears(hand_over{nobody}).why_not.empty());
+  CHECK(peer.says<timeout_now>().about.to == peer_id{3});
+}
+
+TEST_CASE_FIXTURE(led_group, "An unnamed transfer does not go to a lagging follower that merely replies first") {
+  REQUIRE(peer.proposes("x").first);
+  peer.disk_catches_up();
+  for (int i = 0; i < 10; ++i) {
+    replies(2, 2, 1);
+    replies(3, 2, 2);
+    peer.wait(100ms);
+  }
+  REQUIRE(peer.proposes("y").first);
+  peer.disk_catches_up();
+  REQUIRE(peer.hears(hand_over{nobody}).why_not.empty());
+  replies(2, 3, 1);
+  CHECK(peer.is_silent());
+  SUBCASE("the other one catches up") {
+    replies(3, 3, 2);
+    CHECK(peer.says<timeout_now>().about.to == peer_id{3});
+  }
+  SUBCASE("the operator names it") {
+    peer.hears(hand_over{peer_id{2}});
+    CHECK(peer.says<timeout_now>().about.to == peer_id{2});
+  }
+}
+
+// -- rollbacks -------------------------------------------------------------------------------------------------------
+
+TEST_CASE_FIXTURE(led_group, "A follower that was rolled back counts for nothing") {
+  is_rolled_back(2);
+  CHECK(peer.last_output().facts.at(0).what.starts_with("event=follower_rolled_back follower=2 acknowledged=1"));
+  CHECK(peer.follower(2).match == log_index{});
+
+  REQUIRE(peer.proposes("x").first);
+  peer.disk_catches_up();
+  replies(2, 2);
+  CHECK(peer.commit() == 1);
+
+  REQUIRE_FALSE(peer.hears(raft_event::read{1, peer_id{2}, peer.state().term()}).refused);
+  peer.flushes();
+  peer.hears_of_follower(2, 2, 1);
+  CHECK(peer.confirmed.empty());
+
+  CHECK_FALSE(peer.hears(hand_over{peer_id{2}}).why_not.empty());
+  CHECK(leads_for(2) == 1s);
+
+  peer.core().set_applied(peer.state().commit, std::nullopt);
+  peer.waits_in_vain_for_a_leader();
+  const auto requests = peer.requests_for_votes();
+  peer.hears(grant(requests.front()));
+  CHECK(peer.term() == 1);
+  peer.hears(grant(requests.back()));
+  CHECK(peer.term() == 2);
+}
+
+TEST_CASE("A rollback ends the leader's lease") {
+  peer_options options;
+  options.times.read_lease = 100ms;
+  led_group group{3, options};
+  auto& peer = group.peer;
+  peer.core().set_levels({2, {2, 2}});
+  const auto reads_alone = [&](std::uint64_t ticket) {
+    REQUIRE_FALSE(peer.begins_read(ticket));
+    return !peer.hears(raft_event::flush{instant{1h}}).confirmed_reads.empty();
+  };
+  REQUIRE_FALSE(reads_alone(1));
+  auto promise = group.report_of(2, 1);
+  promise.read_round = 1;
+  promise.times = follower_times{.stamp = 1, .lease = 100ms};
+  peer.hears(promise);
+  REQUIRE(reads_alone(2));
+  group.is_rolled_back(2);
+  CHECK_FALSE(reads_alone(3));
+}
+
+TEST_CASE("A follower that was rolled back is refilled once every other voter has answered a later request") {
+  led_group group{5};
+  auto& peer = group.peer;
+  const auto earlier = group.report_of(5, 1);
+  group.is_rolled_back(2);
+  peer.wait(10ms);
+  group.replies(3, 1);
+  group.replies(4, 1);
+  peer.hears(earlier);
+  peer.hears_of_follower(5, 1); // A mere sign of life.
+  CHECK(peer.follower(2).incarnation == 1);
+  CHECK(peer.state().rolled_back.contains(peer_id{2}));
+  group.replies(5, 1);
+  CHECK(peer.follower(2).incarnation == 2);
+  CHECK(peer.state().rolled_back.empty());
+  group.replies(2, 1);
+  CHECK(peer.follower(2).match == log_index{1});
+}
+
+TEST_CASE("Followers that were rolled back are refilled together, unless they are a quorum") {
+  for (const std::uint64_t size : {3, 4}) {
+    led_group group{size};
+    group.is_rolled_back(2);
+    group.is_rolled_back(3);
+    group.peer.wait(10ms);
+    for (std::uint64_t id = 2; id <= size; ++id)
+      group.replies(id, 1);
+    CHECK(group.peer.state().rolled_back.size() == (size == 3 ? 2 : 0));
+  }
+}
+
+TEST_CASE_FIXTURE(led_group, "A follower that was rolled back is not refilled while members change") {
+  REQUIRE(peer.hears(change_request{change_request::kind::remove, peer_id{3}}).change.value().what
+          == change_step::kind::next);
+  is_rolled_back(2);
+  peer.wait(10ms);
+  replies(3, 1);
+  CHECK(peer.state().rolled_back.contains(peer_id{2}));
+}
+
+} // namespace troupe::test::slow_parts_test
