@@ -98,7 +98,7 @@ void raft::handle(raft_event::tick event) {
     return become(is_candidate() ? std::get<role::candidate>(role_).tick() : std::get<role::follower>(role_).tick());
   if (peer_.leader == nobody && awaits_own_vote())
     return peer_.timer.restart(peer_.now);
-  if (peer_.defer_election())
+  if (peer_.can_run() && peer_.defer_election())
     return;
   // A peer with a full disk skips two elections of three: as leader it could accept no commands.
   if ((!peer_.room.is_full || ++deferred_elections_ % 3 == 0) && peer_.can_run())

@@ -498,7 +498,7 @@ SCENARIO("a leader that was paused says so, and blames neither its disk nor the 
 
 SCENARIO("law 6: beyond the bound on uncommitted bytes a leader refuses at once") {
   peer_options small;
-  small.limits.uncommitted_bytes = 100;
+  small.limits.uncommitted_bytes = 100 + 2 * operation_cost_bytes;
   lone_peer peer{1, 3, {}, small};
   peer.becomes_leader();
   peer.disk_catches_up();
@@ -625,7 +625,7 @@ SCENARIO("law 6: reads beyond their bound are refused at once") {
 
 SCENARIO("a leader that is deposed and elected again has all its room for proposals") {
   peer_options small;
-  small.limits.uncommitted_bytes = 100;
+  small.limits.uncommitted_bytes = 100 + 2 * operation_cost_bytes;
   lone_peer peer{1, 3, {}, small};
   peer.becomes_leader();
   peer.disk_catches_up();

@@ -18,8 +18,8 @@ struct led_group {
   }
 
   [[nodiscard]] follower_heard report_of(std::uint64_t id, std::uint64_t match) const {
-    follower_heard report{peer_id{id}, peer.state().term(), peer.follower(id).incarnation, log_index{match}};
-    report.sent_at = peer.now();
+    const auto incarnation = peer.follower(id).incarnation;
+    follower_heard report{peer_id{id}, peer.state().term(), incarnation, log_index{match}, 0, peer.now()};
     report.times = follower_times{.stamp = 1};
     return report;
   }
@@ -332,9 +332,14 @@ TEST_CASE("Followers that were rolled back are refilled together, unless they ar
 }
 
 TEST_CASE_FIXTURE(led_group, "A follower that was rolled back is not refilled while members change") {
+  append_reply reply;
+  reply.about = {{}, peer_id{2}, peer_id{1}, peer.state().term()};
+  reply.incarnation = 1;
+  REQUIRE(peer.admits(reply));
   REQUIRE(peer.hears(change_request{change_request::kind::remove, peer_id{3}}).change.value().what
           == change_step::kind::next);
   is_rolled_back(2);
+  CHECK_FALSE(peer.admits(reply));
   peer.wait(10ms);
   replies(3, 1);
   CHECK(peer.state().rolled_back.contains(peer_id{2}));
