@@ -2,6 +2,7 @@
 
 #include "actors/link/frame.hpp"
 #include "actors/link/identity_checks.hpp"
+#include "actors/link/unconfirmed_calls.hpp"
 #include "actors/log_throttle.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
@@ -223,6 +224,8 @@ private:
     inbound_links links;
     for (const auto& [id, at] : last_contacts_)
       links.members[id] = {false, versions_.at(id) < levels_protocol_version, now - at};
+    for (const auto& [id, silent_for] : unconfirmed_.lasting(now)) // So status names the direction that fails.
+      links.members[id] = {true, false, silent_for};
     for (const auto& [id, link] : connections_)
       if (link.peer != nobody && !link.leaving)
         links.members[link.peer] = {true, link.version < levels_protocol_version, now - link.heard};
@@ -468,8 +471,7 @@ private:
     if (!founding_)
       return;
     send(founding_->listener, founding_call{link.address, words});
-    if (const auto dialer = dialers_.find(words.from); dialer != dialers_.end())
-      send(dialer->second, dialed_by_peer{words.boot});
+    dial_back(words);
   }
 
   /// Nothing while this node does not know yet.
@@ -487,6 +489,8 @@ private:
   static refusal_notice not_founded() { return {link_refusal::unfounded, "the cluster is not founded yet"}; }
 
   void answer_hello(inward& link, const hello& words, const std::optional<refusal_notice>& notice) {
+    if (notice && notice->reason == link_refusal::unconfirmed)
+      return look_for_start(link, words, *notice);
     if (notice) {
       if (notice->reason == link_refusal::joining)
         send(local_,
@@ -517,8 +521,26 @@ private:
     put(link, link_frame::hello_ack, encode(introduce(options_.me, words.from, words.version)));
     logs().debug("event=inward_up peer={} boot={}", words.from.value(), words.boot);
     send(local_, link_sighting{words.from, link_sight::inward_open, words.boot});
+    dial_back(words);
+  }
+
+  void dial_back(const hello& words) {
     if (const auto dialer = dialers_.find(words.from); dialer != dialers_.end())
       send(dialer->second, dialed_by_peer{words.boot});
+  }
+
+  /// The caller gets this node's hello all the same. Otherwise two restarted nodes would wait for each other.
+  void look_for_start(inward& link, const hello& words, const refusal_notice& notice) {
+    append_frame(link.socket->output(), link_frame::hello_ack, encode(introduce(options_.me, words.from, words.version)));
+    dismiss(link, notice);
+    dial_back(words);
+    if (!unconfirmed_.note(words.from, clock().now()))
+      return;
+    if (const auto times = told_.times(std::to_string(words.from.value()) + link.address, clock().now()); times > 0)
+      logs().warn("event=start_ignored peer={} addr={} boot={} times={} why={}", words.from.value(), link.address,
+                  words.boot, times,
+                  in_log_quotes("this start does not answer at the member's address: stop it if it is a clone, or else "
+                                "correct the address or the network"));
   }
 
   void replace_older(peer_id peer) {
@@ -582,6 +604,7 @@ private:
         logs().info("event=peer_identified peer={} disk={} boot={}", peer.value(), to_string(met.disk), met.boot);
       send(listener_, peer_identified{peer, met, caf::actor_cast<acceptor_actor>(this)});
       dismiss_earlier_start(peer, met.boot);
+      unconfirmed_.forget(peer);
     }
     for (const auto& each : out.verdicts)
       if (!each.is_inbound) {
@@ -593,7 +616,7 @@ private:
       }
   }
 
-  /// Our own dialer may meet a restarted node first. The link that this node dialed before its restart ends then, too.
+  /// The dialer has met a restarted node. The link which that node dialed before its restart ends, too.
   void dismiss_earlier_start(peer_id peer, std::uint64_t boot) {
     for (auto& [id, link] : connections_)
       if (link.peer == peer && link.boot < boot && !link.leaving)
@@ -611,7 +634,7 @@ private:
 
   static spdlog::level::level_enum level_of(const inward& link, const refusal_notice& notice) {
     if (notice.reason == link_refusal::replaced || notice.reason == link_refusal::unfounded
-        || notice.reason == link_refusal::joining)
+        || notice.reason == link_refusal::joining || notice.reason == link_refusal::unconfirmed)
       return spdlog::level::debug;
     // That a member falls silent is what networks do.
     return notice.reason == link_refusal::silent && link.peer != nobody ? spdlog::level::info : spdlog::level::warn;
@@ -664,6 +687,7 @@ private:
 
   link_options options_;
   identity_checks checks_;
+  unconfirmed_calls unconfirmed_{options_.retry_most};
   std::map<peer_id, dialer_actor> dialers_;
   link_receiver local_;
   link_listener listener_;

@@ -37,6 +37,8 @@ struct outward {
   std::optional<instant> hello_left; ///< The handshakes of TCP and TLS were done then.
   instant heard; ///< Bytes came, or a backlog moved.
   instant pinged;
+  instant probed;       ///< When another start of its member last caused a ping.
+  duration dial_time{}; ///< At least two round trips.
   send_queue waiting;
   std::size_t socket_bytes = 0; ///< Given to the socket, and not yet taken by the kernel.
   std::uint16_t version = protocol_version; ///< We introduced ourselves in.
@@ -269,6 +271,7 @@ private:
       return;
     }
     choose_place();
+    was_called_ = false;
     next_address_ = unanswered_ = 0;
     if (numeric_)
       return dial_next();
@@ -322,18 +325,33 @@ private:
 
   void wait() {
     progress_ = progress::waiting;
-    retry_at_ = clock().now() + backoff_.after_failure();
+    if (was_called_)
+      backoff_.reset();
+    retry_at_ = clock().now() + (std::exchange(was_called_, false) ? duration{} : backoff_.after_failure());
     arm_timer(retry_at_);
   }
 
-  /// The remote node has dialed us, so it is up and the backoff ends. A connection to its earlier boot is dead.
+  /// The remote node has dialed us, so it is up and the backoff ends.
   void note_remote_up(std::uint64_t boot) {
     if (progress_ == progress::up && link_->boot != boot)
-      lose("the node has restarted");
+      probe();
+    was_called_ = progress_ != progress::up;
     if (progress_ != progress::waiting)
       return;
     backoff_.reset();
     begin_round();
+  }
+
+  /// Another start has called. It may be a clone, so the link stays while its own end replies.
+  /// A restarted machine resets the link at this ping. If the old one has vanished, a later call ends the link.
+  void probe() {
+    const auto now = clock().now();
+    if (link_->heard >= link_->probed) {
+      link_->probed = now;
+      ping();
+    } else if (now - link_->probed >= std::max(options_.retry_least, link_->dial_time)) {
+      lose("the node has restarted");
+    }
   }
 
   // --- Founding the cluster ------------------------------------------------------------------------------------------
@@ -442,8 +460,9 @@ private:
     logs().info("event=link_up peer={} boot={} disk={} tls={}", remote_.value(), link_->boot, to_string(link_->disk),
                 link_->socket->tls_session() != nullptr);
     send(listener_, link_up{remote_, link_->disk, link_->boot, link_->version});
-    dials_again_ = tries_other_place_ = false;
-    tell_witness(link_sight::outward_open, link_->boot, clock().now() - link_->begun);
+    dials_again_ = tries_other_place_ = was_called_ = false;
+    link_->dial_time = clock().now() - link_->begun;
+    tell_witness(link_sight::outward_open, link_->boot, link_->dial_time);
     arm_timer(clock().now() + options_.ping_every);
     send_announcement();
     report_promise();
@@ -681,6 +700,7 @@ private:
   std::size_t next_address_ = 0;
   std::size_t unanswered_ = 0; ///< Addresses of this round where nobody has said a word.
   bool dials_again_ = false;   ///< The other end has closed the last link, and has not been found gone yet.
+  bool was_called_ = false;    ///< The remote node has dialed us during this round, so the next follows at once.
   std::uint16_t next_version_ = protocol_version; ///< To introduce ourselves in.
   progress progress_ = progress::silent;
   std::optional<outward> link_;

@@ -109,7 +109,7 @@ struct begin_dialing {
   link_witness witness;
 };
 
-/// The remote node has sent its hello to our acceptor, so it is up, in this boot.
+/// The remote node has sent its hello to our acceptor, so it is up, in this boot. The caller may also be a clone.
 struct dialed_by_peer {
   std::uint64_t boot = 0;
 };

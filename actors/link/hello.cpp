@@ -236,7 +236,7 @@ link_refusal to_link_refusal(std::uint16_t code) {
   const bool known = (code >= static_cast<std::uint16_t>(link_refusal::not_a_peer)
                       && code <= static_cast<std::uint16_t>(link_refusal::removed))
       || (code >= static_cast<std::uint16_t>(link_refusal::replaced)
-          && code <= static_cast<std::uint16_t>(link_refusal::joining));
+          && code <= static_cast<std::uint16_t>(link_refusal::unconfirmed));
   return known ? static_cast<link_refusal>(code) : link_refusal::other;
 }
 
@@ -364,6 +364,17 @@ std::optional<refusal_notice> judge(const link_identity& me, const acquaintances
                           node(theirs.from) + " is not a member of the cluster that " + node(me.self)
                               + " knows; a new node joins with a ticket of troupe member add"};
   return judge_disk(me, known, theirs);
+}
+
+std::optional<refusal_notice> judge_caller(const link_identity& me, const acquaintances& known, const hello& theirs) {
+  if (auto notice = judge(me, known, theirs))
+    return notice;
+  const auto& before = known.at(theirs.from);
+  if (!before || theirs.boot <= before->boot || TROUPE_MUTANT(U10))
+    return std::nullopt;
+  return refusal_notice{link_refusal::unconfirmed,
+                        node(me.self) + " has not found this start of " + node(theirs.from)
+                            + " at that member's address yet; if that lasts, it is a clone, or cannot be reached there"};
 }
 
 } // namespace troupe

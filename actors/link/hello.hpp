@@ -97,6 +97,7 @@ enum class link_refusal : std::uint16_t {
   stopping = 36,  ///< The node stops.
   unfounded = 37, ///< The cluster is not founded, so no peer is accepted. To a `founder`: the exchange is complete.
   joining = 38,   ///< Its ticket is good, and no committed entry names its disk yet.
+  unconfirmed = 39, ///< A newer start, not found at its member's address yet. A `hello_ack` comes before it.
 };
 
 /// Makes untrusted text safe for a log or a terminal: the result has no control characters.
@@ -182,5 +183,13 @@ void adopt_members(link_identity& me, acquaintances& known, const membership& me
 /// it listens to that node. It also makes the result of `refused` durable.
 [[nodiscard]] std::optional<refusal_notice> judge(const link_identity& me, const acquaintances& known,
                                                   const hello& theirs);
+
+/// Checks the hello of a node that has dialed `me`. A newer start is accepted only from the answer to `me`'s own dial.
+///
+/// Example: node 2 runs in boot 5, and a clone of its machine starts elsewhere, in boot 6. If node 1 recorded boot 6,
+/// it would end the real node 2 as an older copy. So node 1 dials node 2's address, finds boot 5, and ignores the
+/// clone. After a real restart that dial finds boot 6, and the caller's next hello is accepted.
+[[nodiscard]] std::optional<refusal_notice> judge_caller(const link_identity& me, const acquaintances& known,
+                                                         const hello& theirs);
 
 } // namespace troupe

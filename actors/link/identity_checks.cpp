@@ -6,7 +6,7 @@ void identity_checks::handle(const hello_heard& heard) {
   const auto& words = heard.words;
   if (brings_newer_members(*me_, words))
     handle(words.members);
-  auto notice = judge(*me_, known_, words);
+  auto notice = heard.is_inbound ? judge_caller(*me_, known_, words) : judge(*me_, known_, words);
   if (const auto place = known_.find(words.from); place != known_.end()) {
     auto& known = place->second;
     if (const auto after = notice ? refused(known, words, notice->reason) : met(known, words);

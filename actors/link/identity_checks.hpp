@@ -10,6 +10,7 @@ namespace troupe {
 
 /// A node listens to another only once it has durably recorded that one's disk and start. So it recognises a wiped
 /// disk, or an older copy, even after its own restart. Of each member one hello per direction waits for that record.
+/// A newer start is recorded only from an outbound hello: see `judge_caller`.
 class identity_checks {
 public:
   struct hello_heard {

@@ -167,6 +167,24 @@ bool stage_identities::believes(peer_id from, peer_id to) {
   return true;
 }
 
+void stage_identities::receive_clone(peer_id original, peer_id to) {
+  if (!at(original).identity || !at(to).identity || !knows(to, original))
+    return;
+  auto clone = identity(original);
+  ++clone.boot;
+  clone.start_ids.insert(clone.start_ids.begin(), ~clone.start_ids.front() | 1);
+  clone.start_ids.resize(std::min(clone.start_ids.size(), start_ids_kept));
+  auto words = introduce(clone, to);
+  words.ticket = at(original).ticket;
+  auto& book = of(to).book;
+  if (const auto notice = judge_caller(identity(to), book, words)) {
+    book[original] = refused(book[original], words, notice->reason);
+    return;
+  }
+  book[original] = met(book[original], words);
+  belief_.clear();
+}
+
 void stage_identities::refuse(peer_id from, peer_id to, const hello& words, const refusal_notice& notice) {
   auto& runtime = world_.runtime();
   const auto& damage = world_.damage().at(from);

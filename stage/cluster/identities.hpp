@@ -37,8 +37,12 @@ public:
   /// The node's links send their members to its peer.
   void send_members(peer_id id);
 
-  /// Returns whether `to` accepts the hello of `from`. A node that is refused for its disk is retired.
+  /// Returns whether `to` accepts the hello of `from`, which its own dial has found.
+  /// A node that is refused for its disk is retired.
   bool believes(peer_id from, peer_id to);
+  /// A clone of the running node `original` has booted at another address, and dials `to`. Nobody dials the clone.
+  /// Does nothing unless both are alive. If `to` records the clone, I14 fails at the original's next message.
+  void receive_clone(peer_id original, peer_id to);
 
   /// The node must be alive.
   [[nodiscard]] const link_identity& identity(peer_id id) const { return at(id).identity.value(); }

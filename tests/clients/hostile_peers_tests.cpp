@@ -67,8 +67,8 @@ struct impersonated_cluster : besieged_cluster {
     const auto identity = text_of(cluster.at(follower).data_directory + "/identity");
     const auto start_id = identity.find("lives=");
     REQUIRE(start_id != std::string::npos);
-    stolen.boot = 2;
-    stolen.start_ids = {0x5701e9, std::stoull(identity.substr(start_id + 6, 16), nullptr, 16)};
+    stolen.boot = 1; // A newer start would have to answer at the member's address.
+    stolen.start_ids = {std::stoull(identity.substr(start_id + 6, 16), nullptr, 16)};
   }
 
   [[nodiscard]] std::uint16_t peer_port() { return cluster.at(leader).peer.port; }

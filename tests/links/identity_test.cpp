@@ -101,10 +101,12 @@ TEST_CASE("O2: a wiped disk is recognised by a node that was restarted since it 
 }
 
 TEST_CASE("O3: each boot of a node is remembered, and an older copy of its disk is refused and hears so") {
+  const endpoint address{"127.0.0.1", free_port()};
   host one{options_of(1)};
-  one.open({{peer_id{2}, {"127.0.0.1", free_port()}}}, {{peer_id{2}, {disk(2), 4}}});
+  one.open({{peer_id{2}, address}}, {{peer_id{2}, {disk(2), 4}}});
   const auto come_in_boot = [&](std::uint64_t boot, const recent_start_ids& start_ids) {
     auto options = options_of(2);
+    options.listen = address;
     options.me.boot = boot;
     options.me.start_ids = start_ids;
     auto two = std::make_unique<host>(options);
@@ -130,7 +132,7 @@ TEST_CASE("O3: each boot of a node is remembered, and an older copy of its disk 
 
 TEST_CASE("O3: the hello of a life that is over, heard behind that of the next, does not shut the node out") {
   host one{options_of(1)};
-  one.open({{peer_id{2}, {"127.0.0.1", free_port()}}}, {{peer_id{2}, {disk(2), 8, 88}}});
+  one.open({{peer_id{2}, {"127.0.0.1", free_port()}}}, {{peer_id{2}, {disk(2), 10, 100}}});
   const auto dial_in_boot = [&](std::uint64_t boot, const recent_start_ids& start_ids) {
     auto end = raw_end::dial(one.door.bound.port);
     end.say(link_frame::hello, encode(introduce({"test", peer_id{2}, disk(2), boot, start_ids}, peer_id{1})));
@@ -191,7 +193,7 @@ TEST_CASE("a node is not condemned by one that does not say who it is") {
 TEST_CASE("O3: when a node has answered in a later life, its earlier one is not listened to any more") {
   raw_door there;
   host one{options_of(1)};
-  one.open({{peer_id{2}, {"127.0.0.1", there.port()}}}, {{peer_id{2}, {disk(2), 8, 88}}});
+  one.open({{peer_id{2}, {"127.0.0.1", there.port()}}}, {{peer_id{2}, {disk(2), 9, 99}}});
   auto earlier = enter(one.door.bound.port, {"test", peer_id{2}, disk(2), 9, {99, 88}}, peer_id{1});
   auto later = there.welcome({"test", peer_id{2}, disk(2), 10, {100, 99, 88}});
   one.await_up(2);

@@ -37,10 +37,11 @@ TEST_CASE("O3: a node whose disk fails as it notes whom it met ends, and has not
   {
     node_system_config config;
     caf::actor_system system{config};
+    raw_door there;
     node_options options;
     options.cluster = "test";
     options.self = peer_id{1};
-    options.peers = {{peer_id{1}, {"127.0.0.1", 0}}, {peer_id{2}, {"127.0.0.1", free_port()}}};
+    options.peers = {{peer_id{1}, {"127.0.0.1", 0}}, {peer_id{2}, {"127.0.0.1", there.port()}}};
     options.listen = {"127.0.0.1", 0};
     options.data_directory = place / "1";
     options.segment_bytes = std::size_t{1} << 20;
@@ -55,12 +56,14 @@ TEST_CASE("O3: a node whose disk fails as it notes whom it met ends, and has not
                      [&](const node_end& why) { end.set_value(why); }};
     // What is to take the place of the file cannot be made: something else has its name.
     std::filesystem::create_directory(place / "1" / "identity.tmp");
-    auto stranger = raw_end::dial(one.bound().port);
-    REQUIRE(stranger.say(link_frame::hello, encode(introduce({"test", peer_id{2}, disk(2), 1, {20}}, peer_id{1}))));
+    const link_identity second{"test", peer_id{2}, disk(2), 1, {20}};
+    const auto dialed = there.welcome(second);
     REQUIRE(ended.wait_for(patience) == std::future_status::ready);
     const auto why = ended.get();
     CHECK(why.why == node_end::reason::failed);
     CHECK_MESSAGE(why.words.find("identity.tmp") != std::string::npos, why.words);
+    auto stranger = raw_end::dial(one.bound().port);
+    REQUIRE(stranger.say(link_frame::hello, encode(introduce(second, peer_id{1}))));
     CHECK_FALSE(stranger.hears_within(200ms));
     one.stop();
     one.await_end();
