@@ -199,14 +199,16 @@ void bound_unacknowledged(int socket, const link_options& options) {
 }
 
 void notice_vanished(int socket, duration within) {
+  constexpr int rto_max_ms = 44; // TCP_RTO_MAX_MS, since Linux 6.15.
+  constexpr int longest_idle = 32'767;
   const auto seconds = static_cast<int>(std::chrono::duration_cast<std::chrono::seconds>(within).count());
   const int probes = 2;
   const int between = std::max(1, seconds / 4);
   set_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1);
-  set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, std::max(1, seconds - probes * between));
+  set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, std::clamp(seconds - probes * between, 1, longest_idle));
   set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, between);
   set_option(socket, IPPROTO_TCP, TCP_KEEPCNT, probes);
-  set_option(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, seconds * 1000);
+  set_option(socket, IPPROTO_TCP, rto_max_ms, std::clamp(seconds * 1000 / probes, 1000, 120'000));
 }
 
 endpoint other_end_of(int socket) {

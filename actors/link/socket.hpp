@@ -45,9 +45,9 @@ struct listening_sockets {
 /// The kernel gives up on bytes that stay unacknowledged for three times `dead_after`.
 void bound_unacknowledged(int socket, const link_options& options);
 
-/// Makes the kernel close a connection whose other end is silent for about `within` (at least 3 s). An idle connection
-/// gets keepalive probes. The same limit holds for unacknowledged bytes and a full receive window. For connections
-/// without Troupe's own pings.
+/// Makes the kernel close an idle connection whose other end is silent for about `within` (at least 3 s).
+/// With pending output the caller must watch the connection: TCP_USER_TIMEOUT would also end a slow reader.
+/// A full receive window is probed twice in that time, or before Linux 6.15 at least every two minutes.
 void notice_vanished(int socket, duration within);
 
 /// Who is connected with a socket: a numeric address. Empty if that is not known any more.

@@ -10,6 +10,8 @@ namespace troupe::resp {
 
 namespace {
 
+constexpr auto gone_with_replies = "it was gone before it took its replies";
+
 /// Returns the room that is allocated for the rest of a large value.
 std::size_t reserved_input_of(const connection& client) {
   constexpr std::size_t negligible_bytes = std::size_t{1} << 20;
@@ -94,6 +96,7 @@ void client_registry::write_output(client_connection& one) {
   if ((is_large && one.pace.is_pausing()) || !output.hand_over(out_.bytes))
     return;
   out_.add(action::write{one.socket, from, out_.bytes.size() - from});
+  watch_output(one);
   if (is_large && is_paced(one))
     one.pace.count(out_.bytes.size() - from, limits_.each.transfer_rate, node_.now);
 }
@@ -222,6 +225,42 @@ void client_registry::check_slow_readers() {
   }
 }
 
+// -- vanished clients ------------------------------------------------------------------------------------------------
+
+void client_registry::watch_output(client_connection& one) {
+  if (limits_.vanished_after == duration{} || std::exchange(one.is_watched, true))
+    return;
+  if (watched_.empty())
+    schedule_output_check();
+  watched_.insert(one.id());
+}
+
+void client_registry::schedule_output_check() {
+  constexpr int checks_per_timeout = 8;
+  timers_.set(timer_kind::output, node_.now + limits_.vanished_after / checks_per_timeout);
+}
+
+// TCP opens a full window only in steps of 64 KiB or more. With one message of 200 bytes a second, a step takes over
+// five minutes. So a full window proves nothing while the client's machine acknowledges the kernel's probes.
+// The exception is a client whose own commands wait behind its replies. It may be blocked in a write for ever.
+void client_registry::check_output(client_connection& one) {
+  const auto pending = gauges_.output_of(one.socket);
+  if (!pending) {
+    one.is_watched = one.core.unsent_bytes() > 0;
+    if (!one.is_watched)
+      watched_.erase(one.id());
+    return;
+  }
+  const bool has_vanished = pending->owes_packet && pending->silent_for >= limits_.vanished_after;
+  const bool is_blocked = one.core.waits_for_reader() && one.core.client().subscribed.empty()
+      && pending->stalled_for >= limits_.vanished_after;
+  if (!has_vanished && !is_blocked)
+    return;
+  log_.client_ended(one.core, one.input_bytes, gone_with_replies, action::log::info);
+  out_.add(action::close{one.socket, gone_with_replies});
+  remove(one);
+}
+
 // -- the end of a connection -----------------------------------------------------------------------------------------
 
 /// All replies are in the connection's output.
@@ -247,7 +286,7 @@ void client_registry::close(client_connection& one, std::string_view why) {
 void client_registry::hung_up(client_connection& one, std::string_view trouble) {
   log_.client_ended(one.core, one.input_bytes, trouble);
   if (trouble.empty() && !one.has_last_reply && one.core.output_bytes() > 0)
-    log_.client_ended(one.core, one.input_bytes, "it was gone before it took its replies", action::log::info);
+    log_.client_ended(one.core, one.input_bytes, gone_with_replies, action::log::info);
   remove(one);
 }
 
@@ -255,6 +294,7 @@ void client_registry::remove(client_connection& one) {
   const auto id = one.id();
   count(one, 0, 0, false);
   strangers_.erase(id);
+  watched_.erase(id);
   set_timer(one, std::nullopt);
   departures_.push_back({one.core.client().who, one.core.take_actions(), one.core.leave(), one.core.waited_at()});
   connections_.erase(id);

@@ -54,6 +54,7 @@ struct client_connection {
   bool is_stranger = false; ///< As of the last flush.
   bool is_evicted = false;  ///< Its output was dropped to make room.
   bool awaits_turn = false; ///< It is in the server's queue.
+  bool is_watched = false;  ///< It is in `client_registry::watched`.
 };
 
 /// What is left to do for a client that is gone.
@@ -102,6 +103,13 @@ public:
   /// Keeps more replies for slow readers that cannot send any more. Touches them.
   void check_slow_readers();
 
+  /// Returns the clients whose sockets may hold output. The kernel itself watches the idle ones.
+  [[nodiscard]] const std::set<std::uint64_t>& watched() const { return watched_; }
+  /// Closes a watched client that has vanished. Stops watching one that has taken all output.
+  void check_output(client_connection& one);
+  /// Sets `timer_kind::output`.
+  void schedule_output_check();
+
   /// Closes the socket at once. `why` is logged, unless it is empty.
   void close(client_connection& one, std::string_view why);
   /// The socket is closed already.
@@ -124,6 +132,7 @@ public:
 private:
   void evict(client_connection& victim);
   void write_output(client_connection& one);
+  void watch_output(client_connection& one);
   [[nodiscard]] bool is_paced(const client_connection& one) const;
   void set_timer(client_connection& one, std::optional<instant> at);
   void count(client_connection& one, std::size_t input_bytes, std::size_t output_bytes, bool is_blocked);
@@ -146,6 +155,7 @@ private:
   std::vector<std::uint64_t> evicted_;
   std::vector<departure> departures_;
   std::set<std::uint64_t> strangers_; ///< Those that have not logged in.
+  std::set<std::uint64_t> watched_;
   // Sums over the connections.
   byte_holders input_;
   byte_holders output_;

@@ -32,6 +32,8 @@ void client_sweeps::resume() {
     update_logins();
   if (next_idle_)
     resume_idle();
+  if (next_watched_)
+    resume_watched();
   if (next_socket_)
     resume_sockets();
 }
@@ -70,6 +72,25 @@ void client_sweeps::resume_idle() {
   });
   if (!next_idle_)
     schedule_idle_check();
+}
+
+void client_sweeps::close_vanished() {
+  if (!next_watched_)
+    resume_watched();
+}
+
+void client_sweeps::resume_watched() {
+  const auto& watched = clients_.watched();
+  auto at = watched.lower_bound(std::exchange(next_watched_, std::nullopt).value_or(0));
+  for (std::size_t count = 1; at != watched.end(); ++count) {
+    if (count % time_slice::clients_per_step == 0 && node_.slice.is_late()) {
+      next_watched_ = *at;
+      return;
+    }
+    clients_.check_output(*clients_.find(*at++));
+  }
+  if (!watched.empty())
+    clients_.schedule_output_check();
 }
 
 // The registry's bounds see only what the process holds. Thousands of small backlogs fit into the sockets alone.

@@ -9,7 +9,7 @@
 
 namespace troupe::resp {
 
-/// Applies changed users to all connections, and closes idle ones and those that fill the kernel's memory.
+/// Applies changed users to all connections, and closes idle ones, vanished ones, and those that fill the kernel's memory.
 /// A walk stops when the time slice is over.
 class client_sweeps {
 public:
@@ -24,11 +24,13 @@ public:
   void schedule_idle_check();
   /// Closes the clients that are idle for longer than `timeout`. Call it when that timer fires.
   void close_idle();
+  /// Checks the clients with pending output, and no others. Call it when `timer_kind::output` fires.
+  void close_vanished();
   /// Closes clients whose sockets hold much, if sockets cause a shortage. Call it after each measurement of the guard.
   void close_full_sockets();
 
   /// Returns whether a walk has stopped before its end. `resume` is to follow in the next turn.
-  [[nodiscard]] bool is_unfinished() const { return next_login_ || next_idle_ || next_socket_; }
+  [[nodiscard]] bool is_unfinished() const { return next_login_ || next_idle_ || next_watched_ || next_socket_; }
   void resume();
 
 private:
@@ -36,6 +38,7 @@ private:
   [[nodiscard]] std::optional<std::uint64_t> walk(std::uint64_t from, Visit visit);
   void resume_logins();
   void resume_idle();
+  void resume_watched();
   void resume_sockets();
 
   node_state& node_;
@@ -49,6 +52,7 @@ private:
   // The client at which each unfinished walk resumes.
   std::optional<std::uint64_t> next_login_;
   std::optional<std::uint64_t> next_idle_;
+  std::optional<std::uint64_t> next_watched_;
   std::optional<std::uint64_t> next_socket_;
 };
 

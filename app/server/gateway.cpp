@@ -55,7 +55,8 @@ server_settings::pairs shown_settings(const gateway_options& options) {
 
 gateway::gateway(caf::actor_config& config, peer_actor peer, gateway_options options)
     : on_loop{config}, options_{std::move(options)}, server_{{options_.limits, options_.together, options_.gather,
-                                                              options_.batch_wait, true, options_.shards != nullptr},
+                                                              options_.batch_wait, true, options_.shards != nullptr,
+                                                              options_.vanished_after},
                                                              *this},
       peer_{std::move(peer)} {
   auto& node = server_.node();

@@ -299,6 +299,7 @@ void server::fire(const timers::timer& due) {
   case timer_kind::memory: return check_memory();
   case timer_kind::trim: return trim_heap();
   case timer_kind::idle: return sweeps_.close_idle();
+  case timer_kind::output: return sweeps_.close_vanished();
   case timer_kind::no_master:
     timers_.set(timer_kind::no_master, node_.now + sentinel::timeout);
     return end_subscribers();

@@ -10,12 +10,14 @@
 #include "app/node/client_state.hpp"
 #include "app/node/memory_guard.hpp"
 #include "app/protocol/limits.hpp"
+#include "app/server/pending_output.hpp"
 #include "app/store/replica_events.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/timer_slack.hpp"
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <variant>
 
 namespace troupe::resp {
@@ -34,6 +36,8 @@ struct server_limits {
   /// A connection stays open behind its last reply: closing it on unread bytes would reset it, and lose that reply.
   bool lingers = true;
   bool is_sharded = false;
+  /// A client with pending output is closed once its machine has been silent for this long. 0: never.
+  duration vanished_after{};
 };
 
 /// A timer that the server has asked for.
@@ -201,6 +205,8 @@ public:
   [[nodiscard]] virtual bool has_unread_input(std::uint64_t line) const = 0;
   /// Returns the unsent bytes that the kernel holds for the client, and on request the unread ones with them.
   [[nodiscard]] virtual std::int64_t socket_bytes(std::uint64_t /*line*/, bool /*with_input*/) const { return 0; }
+  /// Returns nothing if the kernel holds no output for the client.
+  [[nodiscard]] virtual std::optional<pending_output> output_of(std::uint64_t /*line*/) const { return std::nullopt; }
   /// Returns how long the event loop's turn has lasted.
   [[nodiscard]] virtual duration turn_time() const { return {}; }
   [[nodiscard]] virtual system_memory measure_memory() const { return {}; }

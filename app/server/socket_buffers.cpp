@@ -6,6 +6,9 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
+#include <algorithm>
+#include <chrono>
+
 namespace troupe::resp {
 
 void bound_unsent_output(int socket) {
@@ -27,6 +30,19 @@ std::int64_t unsent_bytes_in(int socket) {
 std::int64_t unread_bytes_in(int socket) {
   int bytes = 0;
   return ::ioctl(socket, FIONREAD, &bytes) == 0 ? bytes : 0;
+}
+
+std::optional<pending_output> pending_output_in(int socket) {
+  int bytes = 0;
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (::ioctl(socket, SIOCOUTQ, &bytes) != 0 || bytes == 0
+      || ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
+    return std::nullopt;
+  using std::chrono::milliseconds;
+  return pending_output{.silent_for = milliseconds{std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv)},
+                        .stalled_for = milliseconds{info.tcpi_last_data_sent},
+                        .owes_packet = info.tcpi_unacked > 0 || info.tcpi_probes >= 2};
 }
 
 } // namespace troupe::resp

@@ -2,7 +2,10 @@
 /// Bounds and measures what the kernel holds for a client's socket. A cgroup is charged for it.
 #pragma once
 
+#include "app/server/pending_output.hpp"
+
 #include <cstdint>
+#include <optional>
 
 namespace troupe::resp {
 
@@ -16,5 +19,8 @@ void drop_unsent_at_close(int socket);
 /// Each returns 0 if the kernel does not know.
 [[nodiscard]] std::int64_t unsent_bytes_in(int socket);
 [[nodiscard]] std::int64_t unread_bytes_in(int socket);
+
+/// Returns nothing if the client has acknowledged all output, or if the socket is not TCP.
+[[nodiscard]] std::optional<pending_output> pending_output_in(int socket);
 
 } // namespace troupe::resp

@@ -278,6 +278,10 @@ private:
     return unsent_bytes_in(socket) + (with_input ? unread_bytes_in(socket) : 0);
   }
 
+  [[nodiscard]] std::optional<pending_output> output_of(std::uint64_t id) const override {
+    return lines_.contains(id) ? pending_output_in(lines_.at(id).descriptor) : std::nullopt;
+  }
+
   [[nodiscard]] duration turn_time() const override { return loop().its_sockets().turn_time(); }
 
   [[nodiscard]] system_memory measure_memory() const override {

@@ -24,6 +24,7 @@ enum class timer_kind : std::uint8_t {
   memory,        ///< The memory in use is measured.
   trim,          ///< Free memory goes back to the system.
   idle,          ///< Idle clients are closed.
+  output,        ///< Clients with pending output are checked.
   reports,       ///< `report_watch` has waited long enough.
   pause,         ///< CLIENT PAUSE may be over.
 };

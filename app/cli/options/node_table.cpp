@@ -604,8 +604,8 @@ void add_client_bounds(std::vector<setting>& table) {
                          [](program_options& options) -> std::uint64_t& { return node_of(options).max_input_all; }));
   table.push_back(a_duration(
       named("client-keepalive", section,
-            "A client is closed once its machine has been silent, or has taken no replies, for this long. Raise it "
-            "for clients that pause."),
+            "A client is closed once its machine has been silent for this long, or its pipeline has stood still "
+            "behind unread replies. Raise it for clients that pause."),
       120s, 3s, 24h, [](program_options& options) -> duration& { return node_of(options).client_vanished_after; }));
   gathered("batch-size",
            "The size at which a batch of clients' commands is full. Lower it for shorter pauses under bulk loads.",
