@@ -503,8 +503,10 @@ peer_state coordinator::node_state(peer_state root) const {
     auto replica = each.state;
     if (const auto listed = map_->groups.find(group); listed != map_->groups.end())
       for (const auto& member : listed->second.members)
-        if (!is_in_roster(roster_, member))
+        if (!is_in_roster(roster_, member)) {
           std::erase(replica.full_disks, member.id);
+          std::erase(replica.rolled_back, member.id);
+        }
     add_disk_state(root, replica);
     root.lease_reads += each.state.lease_reads;
   }

@@ -197,7 +197,7 @@ void diagnosis::check_leader() {
     const auto* link = own().link_to(id);
     if (id != self_ && (link == nullptr || !link->is_inbound_up || !link->is_outbound_up))
       missing.push_back(id);
-    else if (each.report && (!each.report->can_vote || each.report->sync_pending_for >= hanging_sync))
+    else if (each.report && (!each.report->can_vote || each.report->is_disk_hanging()))
       unable.push_back(id);
     if (each.is_reachable && each.report && !each.report->can_vote)
       damaged.push_back(id);
@@ -418,7 +418,7 @@ void diagnosis::check_disk(const member_health& one) {
     problems_.push_back({is_resource_limit(one.fault()) ? "resource_limit" : "disk_full", id,
                          disk + ' ' + std::string{in_words(one.fault())},
                          advice_for_disk(one.fault()) + "; delete nothing in the data directory"});
-  else if (one.report && one.report->sync_pending_for >= hanging_sync)
+  else if (one.report && one.report->is_disk_hanging())
     problems_.push_back({"disk_hangs", id,
                          disk + " hangs: a sync has not finished for " + rounded_time(one.report->sync_pending_for),
                          "check that disk, and the kernel's log on its machine"});
@@ -432,7 +432,16 @@ void diagnosis::check_log(const member_health& one) {
   const auto id = one.member.id;
   const auto* leader = leader_report();
   const auto* led = leader != nullptr ? leader->follower(id) : nullptr;
-  if (one.report && !one.report->can_vote)
+  const auto has_noticed_rollback = [id](const member_health& each) {
+    return each.report && std::ranges::count(each.report->rolled_back, id) > 0;
+  };
+  if (std::ranges::any_of(members_, has_noticed_rollback))
+    problems_.push_back({"rolled_back", id,
+                         node_name(id) + " was rolled back: it lacks entries that it has acknowledged, and counts for "
+                                         "no quorum",
+                         "bring back all other voters: the leader refills it once each has replied; if that cannot be,",
+                         remedy::replace_member});
+  else if (one.report && !one.report->can_vote)
     problems_.push_back({"cannot_vote", id, node_name(id) + " cannot vote: its log was damaged",
                          "keep it running: a leader repairs its log, if the others can elect one"});
   else if (led != nullptr && led->behind_for >= lagging_after && led->is_connected && !has_problem(id))

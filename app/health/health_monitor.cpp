@@ -168,7 +168,7 @@ void health_monitor::log_pace(std::vector<log_line>& lines, peer_id id, const he
     return; // Its writes wait for room.
   const auto node = " node=" + std::to_string(id.value());
   const auto sync = report.recent_sync.value_or(duration{});
-  if (report.sync_pending_for >= hanging_sync && logged < disk_pace::hanging) {
+  if (report.is_disk_hanging() && logged < disk_pace::hanging) {
     logged = disk_pace::hanging;
     lines.push_back({true, "event=disk_hangs" + node + " pending_ms=" + whole_milliseconds(report.sync_pending_for)});
   } else if (report.is_disk_slow && logged < disk_pace::slow) {

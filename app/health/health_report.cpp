@@ -163,6 +163,7 @@ void health_report::update(const peer_state& peer) {
   missing_file = peer.missing_file;
   snapshot_lacks_memory = peer.snapshot_lacks_memory;
   lacks_room = peer.lacks_room;
+  rolled_back = peer.rolled_back;
   recent_sync = peer.sync_times.count() > 0 ? std::optional{peer.recent_sync} : std::nullopt;
   is_disk_slow = peer.sync_times.count() >= fewest_slow_syncs && peer.recent_sync >= slow_sync
       && peer.since_last_sync < syncs_count_for;
@@ -191,6 +192,11 @@ bool health_report::has_full_disk(peer_id id) const {
   return std::ranges::find(full_disks, id) != full_disks.end();
 }
 
+// A disk whose syncs all take 1.2 s is slow, and its node still votes and commits. It hangs from 3.6 s on.
+bool health_report::is_disk_hanging() const {
+  return sync_pending_for >= hanging_sync && sync_pending_for / 3 >= recent_sync.value_or(duration{});
+}
+
 const link_report* health_report::link_to(peer_id id) const {
   const auto found = std::ranges::find(links, id, &link_report::peer);
   return found == links.end() ? nullptr : &*found;
@@ -212,6 +218,7 @@ std::string encode(const health_report& report) {
     visit_memory_details(write, *report.memory);
   visit_causes(write, report);
   write(report.skipped_scripts);
+  write(report.rolled_back);
   return bytes;
 }
 
@@ -227,8 +234,10 @@ std::optional<health_report> decode_health_report(std::string_view bytes) {
     visit_memory_details(read, *report.memory);
   if (!read.in.complete())
     visit_causes(read, report);
-  if (!read.in.complete())
+  if (!read.in.complete()) {
     read(report.skipped_scripts);
+    read(report.rolled_back);
+  }
   return read.in.sound() ? std::optional{std::move(report)} : std::nullopt;
 }
 

@@ -17,7 +17,7 @@ namespace troupe::resp {
 
 /// A disk is slow if its recent syncs take this long.
 inline constexpr duration slow_sync = std::chrono::milliseconds{100};
-/// A disk hangs if one sync has been under way for this long.
+/// A disk hangs if one sync has been under way for this long, and for far longer than its recent ones.
 inline constexpr duration hanging_sync = std::chrono::seconds{1};
 
 /// A link that has held for this long is stable again.
@@ -89,10 +89,12 @@ struct health_report {
   std::vector<lasting_hold> holds;
   // Release 0.6 ends here.
   std::uint64_t skipped_scripts = 0; ///< See `service_state`.
+  std::vector<peer_id> rolled_back;  ///< In any group that it leads.
 
   /// Replaces all that the peer knows. The rest stays.
   void update(const peer_state& peer);
   [[nodiscard]] bool has_full_disk(peer_id id) const;
+  [[nodiscard]] bool is_disk_hanging() const;
   /// Returns null if there is no entry for that member.
   [[nodiscard]] const link_report* link_to(peer_id id) const;
   [[nodiscard]] const follower_report* follower(peer_id id) const;

@@ -28,7 +28,7 @@ std::vector<lasting_hold> hold_watch::step(const peer_state& peer, bool are_disk
 
   std::vector<lasting_hold> longest;
   for (const auto& [key, seen] : series_) {
-    const lasting_hold one{key.first, key.second, seen.last - seen.first};
+    const lasting_hold one{key.first, key.second, std::max(seen.last - seen.first, seen.at_least)};
     if (one.lasted < counts_after)
       continue;
     if (longest.empty() || longest.back().cause != one.cause)
@@ -47,8 +47,10 @@ hold_watch::series& hold_watch::extend(hold_cause cause, std::uint64_t subject) 
 
 // A busy applier always trails the commit index. So only the wait of one entry counts.
 void hold_watch::watch_applier(group_id group, const peer_state& replica) {
-  if (auto& seen = extend(hold_cause::unapplied, group.value()); replica.applied >= seen.awaited)
+  auto& seen = extend(hold_cause::unapplied, group.value());
+  if (replica.applied >= seen.awaited)
     seen = {now_, now_, replica.commit};
+  seen.at_least = replica.apply_wait;
 }
 
 void hold_watch::watch_shards(const sharding::shard_view& view) {

@@ -43,6 +43,7 @@ private:
     instant first;
     instant last;
     log_index awaited = {}; ///< With `hold_cause::unapplied`: the commit index at `first`.
+    duration at_least = {}; ///< With it too: the replica's own measure, which knows a backlog from before `first`.
   };
 
   series& extend(hold_cause cause, std::uint64_t subject = 0);

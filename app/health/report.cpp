@@ -27,7 +27,7 @@ report readiness_of(const report_source& node, const peer_state& peer) {
     return {report::ok,
             lacks_disk_space(peer) ? "ready, but this node's disk " + std::string{in_words(peer.full_disk_cause)}
                                    : "ready"};
-  if (peer.is_leader && peer.applied < peer.commit)
+  if (peer.applied < peer.commit && (peer.is_leader || peer.apply_wait >= longest_apply_wait))
     return {report::undecided,
             "not ready: this node has " + std::to_string(peer.commit - peer.applied) + " committed entries to apply"};
   return {report::undecided,

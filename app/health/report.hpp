@@ -68,6 +68,8 @@ struct report_source {
 
 /// A node that has more committed entries to apply is not ready.
 inline constexpr std::uint64_t most_unapplied = 1000;
+/// Nor is an embedded node at which one of them has waited this long. /readyz waits as long for a server's read.
+inline constexpr duration longest_apply_wait = std::chrono::seconds{2};
 
 /// Returns one report for each request.
 [[nodiscard]] std::vector<report> make_reports(const report_source& node, std::span<const report_request> requests);

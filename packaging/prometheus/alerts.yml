@@ -69,6 +69,13 @@ groups:
         annotations:
           summary: The log of {{ $labels.instance }} was damaged, and no leader has repaired it.
           description: Check its disk. Keep the other nodes running until the repair is done.
+      - alert: TroupeFollowerIsRolledBack
+        expr: troupe_raft_rolled_back_followers > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: A follower of {{ $labels.instance }} lacks entries that it has acknowledged.
+          description: Run troupe status to find it. Bring back all other voters, or replace that member.
       - alert: TroupeDiskIsFull
         expr: >-
           troupe_disk_full == 1 unless ignoring (cause)

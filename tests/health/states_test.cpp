@@ -101,6 +101,8 @@ std::vector<state_row> all_states() {
     {"disk_hangs", "node 1", [](auto& c) { c.at(1).sync_pending_for = 9s; }},
     {"disk_slow", "node 1", [](auto& c) { c.set_sync(1, 900ms); }},
     {"lagging", "node 2", [](auto& c) { c.at(1).followers[0].match = log_index{5}; }},
+    {"rolled_back", "node 2 was rolled back", [](auto& c) { c.at(1).rolled_back = {peer_id{2}}; }},
+    {"apply_slow", "for 60 s to be applied at node 2", [](auto& c) { c.at(2).apply_wait = 60s; }},
     {"apply_slow", "to be applied at node 1", [](auto& c) { c.at(1).applied = log_index{5}; }},
     {"memory_full", "a voter has reached", [](auto& c) { c.nodes[3].service.is_memory_full = true; }},
     {"memory_short", "node 1 has refused commands", refusing(memory)},
@@ -189,6 +191,38 @@ TEST_CASE("Short holds, single refusals, rare breaks and a busy applier are no p
     CHECK(three.problems(3).empty());
   }
   CHECK(three.seen_by(3).members()[1].report.has_value());
+}
+
+TEST_CASE("Disks whose syncs all take over a second are slow, and neither hang nor cost the quorum") {
+  virtual_cluster three;
+  for (const std::uint64_t id : {1, 2, 3}) {
+    three.set_sync(id, 1200ms);
+    three.at(id).sync_pending_for = 1100ms;
+  }
+  three.run(2s);
+  const auto all = problem_lines(three);
+  CHECK(all.size() == 3);
+  for (const auto& each : all)
+    CHECK_MESSAGE(each.starts_with("disk_slow:"), each);
+  three.lose_leader();
+  three.run(2s);
+  CHECK(problem_lines(three).at(0).starts_with("no_leader:"));
+  three.at(1).sync_pending_for = three.at(2).sync_pending_for = 4s;
+  three.run(2s);
+  CHECK(problem_lines(three).at(0).starts_with("no_quorum:"));
+}
+
+TEST_CASE("A rolled-back follower is not called lagging, and is no problem once it is refilled") {
+  virtual_cluster three;
+  three.at(1).rolled_back = {peer_id{2}};
+  three.at(1).followers[0].match = three.at(2).commit = three.at(2).applied = log_index{};
+  three.run(9s);
+  CHECK(problem_lines(three).size() == 1);
+  CHECK(three.seen_by(3).members()[1].lag == 100);
+  three.at(1).rolled_back.clear();
+  three.at(1).followers[0].match = three.at(2).commit = three.at(2).applied = three.at(1).last;
+  three.run(2s);
+  CHECK(problem_lines(three).empty());
 }
 
 TEST_CASE("Refusals for a full disk are not blamed on load, not even afterwards") {

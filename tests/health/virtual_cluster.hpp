@@ -23,9 +23,12 @@ using lines = std::vector<std::string>;
 /// The bytes that release 0.4 appends to the report of an unsharded node without terms and events.
 inline constexpr std::size_t appended_bytes = 108;
 
+/// The bytes that release 0.7 appends to the report of a healthy node.
+inline constexpr std::size_t bytes_of_0_7 = 10;
+
 /// Returns the bytes that releases 0.6 and 0.7 append to the report of a healthy node.
 constexpr std::size_t cause_bytes(std::size_t links) {
-  return 15 + 10 * links + sizeof resp::health_report::skipped_scripts;
+  return 15 + 10 * links + bytes_of_0_7;
 }
 
 struct virtual_node {

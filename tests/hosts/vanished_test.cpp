@@ -1,5 +1,7 @@
 #include "tests/hosts/cluster.hpp"
+#include "tests/security/certificates.hpp"
 
+#include <algorithm>
 #include <thread>
 
 using namespace troupe;
@@ -12,6 +14,12 @@ std::size_t connected_clients(hosted_cluster& cluster, host_number host) {
   const auto found = text.find("connected_clients:");
   REQUIRE(found != std::string::npos);
   return std::stoul(text.substr(found + 18));
+}
+
+resp_client subscriber_of(hosted_cluster& cluster, host_number from, const std::string& channel) {
+  auto client = cluster.client(1, from);
+  REQUIRE_FALSE(client.call({"SUBSCRIBE", channel}, patience).is_error());
+  return client;
 }
 
 } // namespace
@@ -41,4 +49,47 @@ TEST_CASE("an idle client whose host answers stays, however long it says nothing
   REQUIRE(idle.call({"PING"}, 5s).text == "PONG");
   std::this_thread::sleep_for(8s);
   CHECK(idle.call({"PING"}, 5s).text == "PONG");
+}
+
+TEST_CASE("a subscriber whose window stays full gets all messages, and vanished subscribers are closed") {
+  TROUPE_NEEDS_HOSTS();
+  constexpr auto keepalive = 3s;
+  constexpr std::ptrdiff_t messages = 2000;
+  constexpr std::ptrdiff_t message_bytes = 1000;
+  const test_authority ca;
+  const scratch_directory files;
+  hosted_cluster one{3, 1};
+  std::vector<std::string> flags{"--client-keepalive", "3s"};
+  SUBCASE("io_uring") {}
+  SUBCASE("epoll") {
+    flags.emplace_back("--io=epoll");
+  }
+  SUBCASE("TLS and I/O threads") {
+    one.credentials = ca.trusted_by(ca.client());
+    flags = flags_of(ca.write(files / "1", ca.node(1)), {"--client-keepalive", "3s", "--io-threads", "2"});
+  }
+  one.start(1, flags);
+  one.must_set({1}, "k", "v");
+  auto slow = subscriber_of(one, 2, "mail");
+  const auto with_full_window = subscriber_of(one, 3, "mail");
+  const auto with_bytes_in_flight = subscriber_of(one, 3, "news");
+  const std::vector<std::string> publish{"PUBLISH", "mail", std::string(message_bytes, '#')};
+  (void)one.client(1).call_all(std::vector(messages, publish), patience);
+  slow.send({"PING"}, patience); // Client libraries check their connections so.
+
+  std::this_thread::sleep_for(2 * keepalive);
+  CHECK(connected_clients(one, 1) == 4);
+  one.network.unplug(3);
+  CHECK(one.call(1, {"PUBLISH", "news", "late"}).integer == 1);
+  CHECK(comes_true([&] { return connected_clients(one, 1) == 2; }, 5 * keepalive)); // TCP alone takes longer.
+
+  std::ptrdiff_t received = 0;
+  (void)comes_true(
+      [&] {
+        for (auto bytes = slow.receive_bytes(100ms); !bytes.empty(); bytes = slow.receive_bytes(100ms))
+          received += std::ranges::count(bytes, '#');
+        return received == messages * message_bytes || !slow.is_open();
+      },
+      patience);
+  CHECK(received == messages * message_bytes);
 }

@@ -35,6 +35,7 @@ FIRING = {
     "TroupeFollowerLags": {"troupe_raft_follower_lag_entries": "200000x200"},
     "TroupeGroupLags": {'troupe_group_follower_lag_entries{group="2"}': "200000x200"},
     "TroupeNodeCannotVote": {"troupe_raft_can_vote": "0x200"},
+    "TroupeFollowerIsRolledBack": {"troupe_raft_rolled_back_followers": "1x200"},
     "TroupeDiskIsFull": {"troupe_disk_full": "1x200"},
     "TroupeAtResourceLimit": {"troupe_disk_full": "1x200", 'troupe_disk_full_cause{cause="no_descriptors"}': "1x200"},
     "TroupeFilesAreMissing": {"troupe_disk_full": "1x200", 'troupe_disk_full_cause{cause="missing_files"}': "1x200"},

@@ -14,7 +14,7 @@ inline void add_counts(duration_histogram& sum, const duration_histogram& more) 
   sum.sum += more.sum;
 }
 
-/// Adds to `node` what `replica` knows of syncs, full disks and failed snapshots.
+/// Adds to `node` what `replica` knows of syncs, full disks, rollbacks and failed snapshots.
 inline void add_disk_state(peer_state& node, const peer_state& replica) {
   if (replica.sync_times.count() > 0
       && (node.sync_times.count() == 0 || replica.since_last_sync < node.since_last_sync)) {
@@ -32,6 +32,9 @@ inline void add_disk_state(peer_state& node, const peer_state& replica) {
   node.lacks_room = node.lacks_room || replica.lacks_room;
   for (const auto id : replica.full_disks)
     add_full_disk(node.full_disks, id);
+  for (const auto id : replica.rolled_back)
+    if (std::ranges::count(node.rolled_back, id) == 0)
+      node.rolled_back.push_back(id);
 }
 
 } // namespace troupe::sharding
