@@ -437,8 +437,9 @@ void diagnosis::check_log(const member_health& one) {
   };
   if (std::ranges::any_of(members_, has_noticed_rollback))
     problems_.push_back({"rolled_back", id,
-                         node_name(id) + " was rolled back: it lacks entries that it has acknowledged, and counts for "
-                                         "no quorum",
+                         node_name(id)
+                             + " was rolled back: it lacks entries that it has acknowledged, and counts for "
+                               "no quorum",
                          "bring back all other voters: the leader refills it once each has replied; if that cannot be,",
                          remedy::replace_member});
   else if (one.report && !one.report->can_vote)

@@ -9,8 +9,8 @@
 
 namespace troupe::resp {
 
-/// Applies changed users to all connections, and closes idle ones, vanished ones, and those that fill the kernel's memory.
-/// A walk stops when the time slice is over.
+/// Applies changed users to all connections, and closes idle and vanished ones.
+/// Also closes those that fill the kernel's memory. A walk stops when the time slice is over.
 class client_sweeps {
 public:
   /// All arguments must outlive this object.

@@ -246,8 +246,7 @@ TEST_CASE("A report survives the wire without its control characters, and a cut 
   const auto end_of_0_5 = bytes.size() - cause_bytes(1);
   for (std::size_t size = 0; size < bytes.size(); ++size)
     CHECK(resp::decode_health_report(bytes.substr(0, size)).has_value()
-          == (size == bytes.size() - bytes_of_0_7 || size == end_of_0_5
-              || size == end_of_0_5 - appended_bytes));
+          == (size == bytes.size() - bytes_of_0_7 || size == end_of_0_5 || size == end_of_0_5 - appended_bytes));
 }
 
 TEST_CASE("A wait ends when all have applied what any log held, by reports from after its start") {

@@ -18,7 +18,7 @@ std::size_t connected_clients(hosted_cluster& cluster, host_number host) {
 
 resp_client subscriber_of(hosted_cluster& cluster, host_number from, const std::string& channel) {
   auto client = cluster.client(1, from);
-  REQUIRE_FALSE(client.call({"SUBSCRIBE", channel}, patience).is_error());
+  REQUIRE(client.call({"SUBSCRIBE", channel}, patience).elements.size() == 3);
   return client;
 }
 
@@ -80,7 +80,7 @@ TEST_CASE("a subscriber whose window stays full gets all messages, and vanished 
   std::this_thread::sleep_for(2 * keepalive);
   CHECK(connected_clients(one, 1) == 4);
   one.network.unplug(3);
-  CHECK(one.call(1, {"PUBLISH", "news", "late"}).integer == 1);
+  CHECK(one.call(1, {"PUBLISH", "news", "late"}).number == 1);
   CHECK(comes_true([&] { return connected_clients(one, 1) == 2; }, 5 * keepalive)); // TCP alone takes longer.
 
   std::ptrdiff_t received = 0;
