@@ -271,7 +271,7 @@ private:
       return;
     }
     choose_place();
-    was_called_ = false;
+    prompt_rounds_ = std::max(prompt_rounds_ - 1, 0);
     next_address_ = unanswered_ = 0;
     if (numeric_)
       return dial_next();
@@ -325,9 +325,7 @@ private:
 
   void wait() {
     progress_ = progress::waiting;
-    if (was_called_)
-      backoff_.reset();
-    retry_at_ = clock().now() + (std::exchange(was_called_, false) ? duration{} : backoff_.after_failure());
+    retry_at_ = clock().now() + (prompt_rounds_ > 0 ? duration{} : backoff_.after_failure());
     arm_timer(retry_at_);
   }
 
@@ -335,11 +333,12 @@ private:
   void note_remote_up(std::uint64_t boot) {
     if (progress_ == progress::up && link_->boot != boot)
       probe();
-    was_called_ = progress_ != progress::up;
-    if (progress_ != progress::waiting)
+    if (progress_ == progress::up)
       return;
     backoff_.reset();
-    begin_round();
+    prompt_rounds_ = 2; // The first hello may overtake the reply that confirms this node's start.
+    if (progress_ == progress::waiting)
+      begin_round();
   }
 
   /// Another start has called. It may be a clone, so the link stays while its own end replies.
@@ -460,7 +459,8 @@ private:
     logs().info("event=link_up peer={} boot={} disk={} tls={}", remote_.value(), link_->boot, to_string(link_->disk),
                 link_->socket->tls_session() != nullptr);
     send(listener_, link_up{remote_, link_->disk, link_->boot, link_->version});
-    dials_again_ = tries_other_place_ = was_called_ = false;
+    dials_again_ = tries_other_place_ = false;
+    prompt_rounds_ = 0;
     link_->dial_time = clock().now() - link_->begun;
     tell_witness(link_sight::outward_open, link_->boot, link_->dial_time);
     arm_timer(clock().now() + options_.ping_every);
@@ -700,7 +700,7 @@ private:
   std::size_t next_address_ = 0;
   std::size_t unanswered_ = 0; ///< Addresses of this round where nobody has said a word.
   bool dials_again_ = false;   ///< The other end has closed the last link, and has not been found gone yet.
-  bool was_called_ = false;    ///< The remote node has dialed us during this round, so the next follows at once.
+  int prompt_rounds_ = 0;      ///< So many rounds begin without a backoff, since the remote node has dialed us.
   std::uint16_t next_version_ = protocol_version; ///< To introduce ourselves in.
   progress progress_ = progress::silent;
   std::optional<outward> link_;

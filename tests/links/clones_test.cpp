@@ -92,10 +92,8 @@ TEST_CASE("a restarted node is linked without a backoff, also if the other has r
   SUBCASE("two restarts") {
     boot_of_one = 2;
   }
-  auto options = without_retries(start_of(2, 2), second);
-  options.retry_least = 50ms; // Its second hello may overtake its reply to the first node's dial.
   host one{without_retries(start_of(1, boot_of_one), first)};
-  host two{options};
+  host two{without_retries(start_of(2, 2), second)};
   one.open({{peer_id{2}, second}}, {{peer_id{2}, record_of(2, 1)}});
   two.open({{peer_id{1}, first}}, {{peer_id{1}, record_of(1, 1)}});
   one.await_up(2);
