@@ -236,7 +236,7 @@ endif()
 
 if(TROUPE_MUTANTS)
   add_executable(mutants mutants/main.cpp)
-  target_link_libraries(mutants PRIVATE troupe_app)
+  target_link_libraries(mutants PRIVATE troupe_stage_scripted troupe_app)
   target_precompile_headers(mutants REUSE_FROM troupe_actors)
   troupe_cold(mutants)
   # Any change of the product may move a mutant's seed. So a short search that misses it fails nobody's change.

@@ -37,14 +37,17 @@ public:
   [[nodiscard]] request next(verb what, std::string key, std::string value) {
     return {what, std::move(key), std::move(value), id_, ++number_};
   }
-  /// Returns which of `count` servers to ask. The clerk stays with a server until an attempt fails there.
-  [[nodiscard]] std::size_t server(std::size_t count) const { return (id_ + failures_) % count; }
-  void note_failure() { ++failures_; }
+  /// Returns which of `count` servers to ask. Gets and writes each stay with a server until an attempt fails there.
+  [[nodiscard]] std::size_t server(verb what, std::size_t count) const {
+    return (id_ + (what == verb::get ? failed_gets_ : failed_writes_)) % count;
+  }
+  void note_failure(verb what) { ++(what == verb::get ? failed_gets_ : failed_writes_); }
 
 private:
   std::uint64_t id_;
   std::uint64_t number_ = 0;
-  std::uint64_t failures_ = 0;
+  std::uint64_t failed_gets_ = 0;
+  std::uint64_t failed_writes_ = 0;
 };
 
 } // namespace kv

@@ -48,10 +48,10 @@ int main(int argc, char** argv) {
     const auto request = clerk.next(verbs.at(word), key, text);
     const auto until = std::chrono::steady_clock::now() + std::chrono::minutes{1};
     caf::expected<std::string> reply{""};
-    while (!(reply = attempt(self, ports[clerk.server(ports.size())], request))) {
+    while (!(reply = attempt(self, ports[clerk.server(request.what, ports.size())], request))) {
       if (std::chrono::steady_clock::now() > until)
         return std::cerr << "no server replied, and a write may yet run: " << system.render(reply.error()) << '\n', 1;
-      clerk.note_failure();
+      clerk.note_failure(request.what);
       std::this_thread::sleep_for(kv::clerk::pause);
     }
     std::cout << (request.what == kv::verb::get ? *reply : "OK") << std::endl;

@@ -1,4 +1,4 @@
-// One server of the key/value service. The input line `replace ID` prints a ticket for a member's new disk.
+// One server of the key/value service. It reads its operator's lines: `leader`, and `replace ID` for a lost disk.
 #include "service.hpp"
 
 #include <caf/io/middleman.hpp>
@@ -28,14 +28,16 @@ int main(int argc, char** argv) try {
       !open)
     throw std::runtime_error{"cannot listen for clients: " + system.render(open.error())};
 
-  for (std::string word, id; std::cin >> word >> id;) {
-    const troupe::member_change change{troupe::member_change::kind::replace, troupe::peer_id(std::atol(id.c_str()))};
-    const auto result = word == "replace" ? raft.change_members(change) : troupe::change_result{.why = "replace ID"};
-    std::cout << (result.ticket.empty() ? "failed: " + result.why : "ticket " + result.ticket) << std::endl;
+  for (std::string line; std::getline(std::cin, line);) {
+    if (line.starts_with("replace ")) {
+      const troupe::peer_id lost{std::strtoul(&line[8], nullptr, 10)};
+      const auto result = raft.change_members({troupe::member_change::kind::replace, lost});
+      std::cout << (result.ticket.empty() ? "failed: " + result.why : "ticket " + result.ticket) << std::endl;
+    } else if (line == "leader") {
+      std::cout << raft.wait_for_leader(std::chrono::minutes{1}).value() << std::endl;
+    }
   }
-  caf::scoped_actor {
-    system
-    } -> wait_for(service); // It serves until it is killed.
+  system.await_all_actors_done(); // Without an operator, it serves until it is killed.
 } catch (const std::exception& failure) {
   std::cerr << failure.what() << '\n';
   return 1;

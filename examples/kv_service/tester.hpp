@@ -144,7 +144,8 @@ private:
       one.script = nullptr;
       return;
     }
-    one.attempt = cluster.ask<std::string>(one.servers[one.clerk.server(one.servers.size())], *one.open);
+    one.attempt =
+        cluster.ask<std::string>(one.servers[one.clerk.server(one.open->what, one.servers.size())], *one.open);
     one.invoked = one.invoked == 0 ? one.attempt->invoked() : one.invoked;
     one.due = now + clerk::timeout;
   }
@@ -154,7 +155,7 @@ private:
     const bool has_succeeded = attempt.is_ready() && attempt.get();
     one.due = cluster.elapsed() + (has_succeeded ? one.pause : clerk::pause);
     if (!has_succeeded)
-      return one.clerk.note_failure();
+      return one.clerk.note_failure(one.open->what);
     const auto done = *std::exchange(one.open, std::nullopt);
     one.last_reply = *attempt.get();
     const auto& value = done.what == verb::get ? one.last_reply : done.value;

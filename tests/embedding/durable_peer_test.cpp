@@ -17,11 +17,6 @@
 #include <optional>
 #include <stdexcept>
 
-struct meet_peer {
-  troupe::peer_handle peer;
-};
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(meet_peer)
-
 namespace troupe::embedding::durable {
 
 namespace {
@@ -46,6 +41,22 @@ struct hosts : trio {
   peer_handle open(std::size_t i, const service_actor& service = {}) {
     owners[i] = make(system, configs[i], service ? service : caf::actor_cast<service_actor>(inboxes[i]));
     return peers[configs[i].id] = owners[i]->handle();
+  }
+
+  /// Starts a peer with a service that does not block, and passes all on to its inbox.
+  peer_handle open_passing(std::size_t i) {
+    owners[i].reset();
+    owners[i] = make(system, configs[i], [&](caf::actor_system& own, peer_id, const peer_handle&) {
+      return own.spawn(pass_on, caf::actor{inboxes[i]});
+    });
+    return peers[peer_id{i + 1}] = owners[i]->handle();
+  }
+
+  barrier_reply barrier(const peer_handle& peer) {
+    barrier_reply reply{refusal::stopped};
+    test->request(controls_of(peer), patience, read_barrier{})
+        .receive([&](const barrier_reply& m) { reply = m; }, [](const caf::error&) {});
+    return reply;
   }
 
   /// Returns the index at which a leader has accepted the command.
@@ -79,7 +90,8 @@ struct hosts : trio {
 
 } // namespace
 
-TEST_CASE_FIXTURE(hosts<3>, "Make: each service receives the commands in order, and indices skip only no-ops") {
+TEST_CASE_FIXTURE(hosts<3>,
+                  "Make: each service receives the commands in order, and without no-ops no index is skipped") {
   for (std::size_t i = 0; i < 3; ++i) {
     configs[i].options.term_start_no_op = false;
     configs[i].options.state_hash_entries = 2;
@@ -115,17 +127,186 @@ TEST_CASE_FIXTURE(hosts<1>, "Make: a restart delivers the snapshot and the later
   CHECK(next(0) == "5:c");
 }
 
-TEST_CASE_FIXTURE(hosts<1>, "Make: a spawned service receives its peer's handle, and offers snapshots") {
-  using my_service = service_actor::extend<caf::reacts_to<meet_peer>>;
-  const auto service = system.spawn([](my_service::pointer self) -> my_service::behavior_type {
-    const auto own = std::make_shared<peer_handle>();
-    const auto offer = [=](const applied_command& m) { self->send(*own, take_snapshot{m.index, m.command}); };
-    return {offer, [](const installed_snapshot&) {}, [=](const meet_peer& m) { *own = m.peer; }};
-  });
-  const auto peer = open(0, service);
-  caf::anon_send(service, meet_peer{peer});
+TEST_CASE_FIXTURE(hosts<1>, "Make: a service from a factory knows its peer from its start, and ends with the owner") {
+  service_actor service;
+  const auto factory = [&](caf::actor_system& own, peer_id id, const peer_handle& peer) {
+    CHECK(id == peer_id{1});
+    inboxes[0]->send(caf::actor_cast<caf::actor>(peer), ask_state{}); // The peer does not exist yet.
+    return service = own.spawn([peer](service_actor::pointer self) -> service_actor::behavior_type {
+      return {[=](const applied_command& m) {
+                self->send(peer, take_snapshot{m.index, m.command});
+              },
+              [](const installed_snapshot&) {}};
+    });
+  };
+  owners[0] = make(system, configs[0], factory);
+  const auto peer = peers[peer_id{1}] = owners[0]->handle();
+  inboxes[0]->receive([](const peer_state& m) { CHECK(m.id == peer_id{1}); },
+                      caf::after(patience) >> [] { FAIL("an early message was lost"); });
   const auto index = submit_to_leader("a");
   CHECK(eventually([&] { return state(peer).snapshot == index; }));
+
+  const auto first = service;
+  CHECK_THROWS_WITH(static_cast<void>(make(system, configs[0], factory)), doctest::Contains{"in use by"});
+  await_end(service);
+  owners[0].reset();
+  await_end(first);
+}
+
+TEST_CASE_FIXTURE(hosts<1>,
+                  "Make: a value or an error for a command means handled, wherever it stands in its portion") {
+  const auto answer_all = [&](caf::actor_system& own, peer_id, const peer_handle&) {
+    return caf::actor_cast<service_actor>(own.spawn([to = caf::actor{inboxes[0]}]() -> caf::behavior {
+      return {[to](const applied_command& m) -> caf::result<int> {
+        caf::anon_send(to, m);
+        return m.command.view() == "error" ? caf::result<int>{caf::sec::runtime_error} : caf::result<int>{7};
+      }};
+    }));
+  };
+  std::vector<std::string> expected;
+  for (const bool is_replay : {false, true}) { // A replay delivers all commands in one portion.
+    owners[0].reset();
+    owners[0] = make(system, configs[0], answer_all);
+    peers[peer_id{1}] = owners[0]->handle();
+    for (const auto& each : expected)
+      CHECK(next(0) == each);
+    for (const auto* command : {"error", "value", "error", is_replay ? "value" : "error"})
+      CHECK(expected.emplace_back(at(submit_to_leader(command), command)) == next(0));
+  }
+  CHECK(reported_end({}).empty());
+}
+
+TEST_CASE_FIXTURE(hosts<1>, "Make: a missing handler, or an error for a snapshot, calls on_end") {
+  const auto peer = open_passing(0);
+  const auto index = submit_to_leader("a");
+  REQUIRE(next(0) == at(index, "a"));
+  caf::anon_send(peer, take_snapshot{index, shared_bytes{"A"}});
+  REQUIRE(eventually([&] { return state(peer).log_start == index; }));
+  submit_to_leader("b");
+  REQUIRE(next(0).ends_with(":b"));
+  const auto end_with = [&](auto handler) {
+    owners[0].reset();
+    await_end(open(0, caf::actor_cast<service_actor>(system.spawn([=]() -> caf::behavior { return {handler}; }))));
+    return reported_end(patience);
+  };
+  using doctest::Contains;
+  CHECK(end_with([](const applied_command&) {}).c_str() == Contains("no handler for installed_snapshot"));
+  CHECK(end_with([](const installed_snapshot&) {}).c_str() == Contains("no handler for applied_command"));
+  const auto refuse = [](const installed_snapshot&) -> caf::result<void> { return caf::sec::invalid_argument; };
+  CHECK(end_with(refuse).c_str() == Contains("refused the snapshot of index 2"));
+}
+
+TEST_CASE_FIXTURE(hosts<1>, "Make: an offer of commands that wait behind the service is ignored") {
+  const auto peer = open(0);
+  submit_to_leader("a");
+  inboxes[0]->receive([&](const applied_command&) {
+    const auto last = submit_to_leader("b");
+    REQUIRE(eventually([&] { return state(peer).commit == last; }));
+    caf::anon_send(peer, take_snapshot{last, shared_bytes{"only a"}});
+  });
+  CHECK(next(0) == "3:b");
+  caf::anon_send(peer, take_snapshot{log_index{2}, shared_bytes{"A"}});
+  REQUIRE(eventually([&] { return state(peer).snapshot > log_index{}; }));
+  CHECK(state(peer).snapshot == log_index{2});
+}
+
+TEST_CASE_FIXTURE(hosts<1>, "Make: small commands count what they cost, and the largest still fits") {
+  auto& limits = configs[0].options.limits;
+  limits.uncommitted_bytes = limits.apply_backlog_bytes = limits.proposal_bytes = 16 << 10;
+  configs[0].gather.lot_bytes = limits.proposal_bytes;
+  const auto peer = open(0);
+  submit_to_leader(std::string(limits.proposal_bytes - entry_overhead_bytes, 'x'));
+  REQUIRE(next(0).starts_with("2:x"));
+  std::size_t accepted = 0;
+  for (int i = 0; i < 1000; ++i)
+    accepted += start(peer, "12345678").is_leader ? 1 : 0;
+  CHECK(accepted > 0);
+  CHECK(accepted * operation_cost_bytes <= limits.uncommitted_bytes + limits.apply_backlog_bytes);
+}
+
+TEST_CASE_FIXTURE(hosts<1>, "Make: no stray message or bounced error ends an actor of the peer, or its sender") {
+  const auto peer = open(0);
+  submit_to_leader("a");
+  std::vector<caf::actor> actors{caf::actor_cast<caf::actor>(peer)};
+  const auto note_sender = [&](const auto& self) {
+    actors.push_back(caf::actor_cast<caf::actor>(self->current_sender()));
+  };
+  inboxes[0]->receive([&](const applied_command&) { note_sender(inboxes[0]); });
+  test->request(peer, patience, ask_state{})
+      .receive([&](const peer_state&) { note_sender(test); }, [](const caf::error&) {});
+  actors.push_back(caf::actor_cast<caf::actor>(open_port(system, peer, placement::scheduled)));
+  for (const auto& each : actors) {
+    test->send(each, caf::make_error(caf::sec::unexpected_message));
+    test->send(each, 42);
+    test->request(each, patience, 42)
+        .receive([] { FAIL("it has taken a stray request"); },
+                 [](const caf::error& why) { CHECK(why == caf::sec::unexpected_message); });
+  }
+  CHECK(test->mailbox().empty());
+  const auto deaf = system.spawn([peer](caf::event_based_actor* self) -> caf::behavior {
+    self->send(peer, troupe::start{shared_bytes{"b"}});
+    return {[](int) {}};
+  });
+  CHECK(next(0) == "3:b");
+  submit_to_leader("c");
+  CHECK(next(0) == "4:c");
+  CHECK(reported_end({}).empty());
+}
+
+TEST_CASE_FIXTURE(hosts<4>, "Make: members join, move the leadership, and replace a disk, behind an older snapshot") {
+  for (std::size_t i = 0; i < 4; ++i) {
+    configs[i].peers.erase(peer_id{4});
+    configs[i].max_feature_level = highest_feature_level;
+  }
+  for (std::size_t i = 0; i < 3; ++i)
+    open_passing(i);
+  const auto first = submit_to_leader("a");
+  for (std::size_t i = 0; i < 3; ++i) {
+    REQUIRE(next(i) == at(first, "a"));
+    caf::anon_send(owners[i]->handle(), take_snapshot{first, shared_bytes{"A"}});
+    REQUIRE(eventually([&] { return state(owners[i]->handle()).log_start == first; }));
+  }
+  const auto change = [&](const member_change& wanted) {
+    change_result result;
+    REQUIRE(eventually([&] { return (result = owners[0]->change_members(wanted)).what == change_result::kind::done; }));
+    return result.ticket;
+  };
+  const auto join = [&](std::size_t i, const std::string& ticket) {
+    configs[i].ticket = ticket;
+    configs[i].data_directory += "-new";
+    open_passing(i);
+    CHECK(next(i) == "snapshot " + at(first, "A"));
+  };
+  using kind = member_change::kind;
+  join(3, change({kind::add, peer_id{4}, addresses[3], true}));
+  const auto second = submit_to_leader("b");
+  CHECK(second > first + 1);
+  CHECK(next(3) == at(second, "b"));
+  CHECK(barrier(peers.at(peer_id{4})).index == second);
+  change({kind::promote, peer_id{4}});
+
+  REQUIRE(next(2) == at(second, "b"));
+  owners[2].reset();
+  join(2, change({kind::replace, peer_id{3}}));
+  CHECK(next(2) == at(second, "b"));
+  REQUIRE(eventually([&] {
+    const auto leader = owners[0]->wait_for_leader(patience);
+    return leader == peer_id{3} || owners[leader.value() - 1]->transfer(peer_id{3}).what == change_result::kind::done;
+  }));
+  CHECK(owners[0]->transfer().what == change_result::kind::not_done);
+  CHECK(reported_end({}).empty());
+
+  change({kind::remove, peer_id{2}});
+  CHECK(reported_end(patience).find("removed") != std::string::npos);
+  owners[1].reset();
+  configs[0].peers[peer_id{4}] = addresses[3];
+  const auto restarted = open_passing(0);
+  const auto third = submit_to_leader("c");
+  REQUIRE(eventually([&] { return barrier(restarted).index == third; }));
+  CHECK(state(restarted).members.size() == 3);
+  CHECK(state(restarted).supported_level == 1);
+  owners[0].reset();
+  CHECK(barrier(restarted).refused == refusal::stopped);
 }
 
 TEST_CASE_FIXTURE(hosts<3>, "Make: start answers no_leader until the founders have met, and begin does nothing") {
@@ -193,16 +374,16 @@ TEST_CASE_FIXTURE(hosts<1>, "Make: a service that quits stops its peer, and one 
   }
 }
 
-TEST_CASE_FIXTURE(hosts<1>, "Make refuses higher levels, other members and wrong directories") {
+TEST_CASE_FIXTURE(hosts<1>, "Make refuses leases, bad tickets and wrong directories") {
   const auto good = configs[0];
   const auto changed = [&]() -> node_config& { return configs[0] = good; };
   CHECK_THROWS_AS(static_cast<void>(make(system, good, {})), std::invalid_argument);
-  changed().max_feature_level = 2;
-  check_refused("max_feature_level must be 1");
+  changed().max_feature_level = 0;
+  check_refused("max_feature_level (0) must be from 1");
   changed().options.times.read_lease = std::chrono::milliseconds{100};
   check_refused("read_lease must be 0");
   changed().ticket = "any";
-  check_refused("members are fixed");
+  check_refused("ticket is damaged");
   CHECK_FALSE(std::filesystem::exists(good.data_directory));
 
   configs[0] = good;
@@ -212,8 +393,6 @@ TEST_CASE_FIXTURE(hosts<1>, "Make refuses higher levels, other members and wrong
   owners[0].reset();
   changed().cluster = "other";
   check_refused("belongs to cluster");
-  changed().peers[peer_id{2}] = free_addresses(1).front();
-  check_refused("asked for were nodes");
   changed().peers = {{peer_id{2}, addresses[0]}};
   configs[0].id = peer_id{2};
   check_refused("belongs to node 1");

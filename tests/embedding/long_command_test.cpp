@@ -70,6 +70,49 @@ TEST_CASE("A command that takes two election timeouts deposes no leader, and wha
   }
 }
 
+TEST_CASE("While the state machine hangs, commands and reads end by their deadline, and later ones are answered") {
+  struct hanging_machine final : state_machine {
+    std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+      if (commands.front().content == "hang") {
+        has_begun.set_value();
+        may_end.get_future().wait();
+      }
+      answers.add(commands.front().content);
+      return 1;
+    }
+    void query(std::string_view content, answer_list& answers) override { answers.add(content); }
+    std::unique_ptr<state_view> save() override { return view_of({}); }
+    void load(chunk_source&) override {}
+
+    std::promise<void> has_begun;
+    std::promise<void> may_end;
+  };
+  be_quiet();
+  scratch_directory disk;
+  auto config = config_of(0, free_addresses(1), disk);
+  config.options = {};
+  config.options.client_deadline = 2s;
+  SUBCASE("without a session") {}
+  SUBCASE("with a session") {
+    config.max_feature_level = highest_feature_level;
+  }
+  const auto machine = std::make_shared<hanging_machine>();
+  node one{config, machine};
+  REQUIRE(eventually([&] { return one.submit("first").get().is_answered(); }));
+  auto hanging = one.submit("hang");
+  machine->has_begun.get_future().wait();
+  auto behind = one.submit("behind");
+  auto read = one.read("");
+  const auto refusal_of = [](std::future<outcome>& each) {
+    return each.wait_for(patience) == std::future_status::ready ? each.get().refused : std::nullopt;
+  };
+  CHECK(refusal_of(hanging) == refusal::uncertain);
+  CHECK(refusal_of(behind) == refusal::uncertain);
+  CHECK(refusal_of(read) == refusal::not_ready);
+  machine->may_end.set_value();
+  CHECK(eventually([&] { return one.submit("later").get().answer == "later"; }));
+}
+
 TEST_CASE("With a thread of its own the state machine is not called where callbacks are") {
   be_quiet();
   scratch_directory disk;

@@ -266,6 +266,56 @@ TEST_CASE_FIXTURE(raft_peers, "Three Raft peers lose their leader, and it return
   CHECK(have_all_applied(seen.at(leader).installed + 1));
 }
 
+TEST_CASE_FIXTURE(three_processes, "The key/value service loses and doubles no append over a kill and a lost disk") {
+  std::vector<std::string> client_command{programs + "kv_client"};
+  for (const auto port : testing::free_ports(3))
+    client_command.push_back(std::to_string(port));
+  const auto start_server = [&](std::size_t i, const std::string& ticket = {}) {
+    start(i, {"TICKET=" + ticket, programs + "kv_server"}, {client_command[i + 1]});
+  };
+  for (std::size_t i = 0; i < 3; ++i)
+    start_server(i);
+  const std::array<example_process, 3> clients{example_process{client_command}, example_process{client_command},
+                                               example_process{client_command}};
+  std::string expected;
+  int count = 0;
+  // `disturb` runs when each client has had 20 of its 100 appends acknowledged.
+  const auto append_while = [&](const auto& disturb) {
+    for (int i = 0; i < 100; ++i) {
+      const auto text = std::to_string(++count) + ',';
+      for (std::size_t c = 0; c < 3; ++c)
+        clients[c].send("append " + std::to_string(c) + ' ' + text);
+      expected += text;
+    }
+    for (int i = 0; i < 100; ++i) {
+      if (i == 20)
+        disturb();
+      for (const auto& each : clients)
+        REQUIRE(each.read_line(testing::longest_wait) == "OK");
+    }
+  };
+  const auto leader = [&] { return std::stoul(nodes[0]->ask("leader")) - 1; };
+  append_while([&] {
+    const auto first = leader();
+    nodes.at(first).reset();
+    start_server(first);
+  });
+  std::size_t lost = 0;
+  append_while([&] {
+    nodes.at(lost = leader()).reset();
+    std::filesystem::remove_all(directory(lost));
+  });
+  std::string reply;
+  const auto replace = "replace " + std::to_string(lost + 1);
+  REQUIRE(comes_true([&] { return (reply = nodes.at((lost + 1) % 3)->ask(replace)).starts_with("ticket "); }));
+  append_while([&] { start_server(lost, reply.substr(7)); });
+
+  // Only the new member answers this client.
+  const example_process reader{{programs + "kv_client", client_command[lost + 1]}};
+  for (const auto* key : {"0", "1", "2"})
+    CHECK(reader.ask(std::string{"get "} + key) == expected);
+}
+
 TEST_CASE_FIXTURE(lock_cluster, "A plain CAF client on another host keeps its lock while the leader is killed") {
   if (const auto why = testing::no_network_because())
     return static_cast<void>(std::printf("skipped: this test needs network namespaces: %s\n", why->c_str()));

@@ -60,8 +60,6 @@ TEST_CASE("Each flag and verb in the library's sources has a name for embedders"
     }
   CHECK(found > 40);
   CHECK(with_library_names("/srv/app--tls is full") == "/srv/app--tls is full");
-  CHECK(with_bare_peer_names(lost_disk_remedy(peer_id{2}, true))
-        == "If that is lost, make a new cluster with troupe recover");
 }
 
 TEST_CASE("The exceptions and the log of a node and a durable peer advise what these have") {
@@ -82,7 +80,7 @@ TEST_CASE("The exceptions and the log of a node and a durable peer advise what t
   config.peers.erase(peer_id{2});
   CHECK_THROWS_WITH(start(config), Contains("in config.peers, and then use change_members"));
   const auto service = two.system.spawn(pass_on, caf::actor_cast<caf::actor>(two.test));
-  CHECK_THROWS_WITH(static_cast<void>(make(two.system, config, service)), Contains("The members are fixed"));
+  CHECK_THROWS_WITH(static_cast<void>(make(two.system, config, service)), Contains("and then use change_members"));
 
   config = two.config(0);
   config.peers[peer_id{3}] = free_addresses(1)[0];

@@ -142,6 +142,11 @@ class References(Case):
         self.assertEqual(blocks("docs/start/first-test.md", "cpp")[0],
                          (TOP / "examples/failover_test/failover_test.cpp").read_text())
 
+    def test_the_first_service_is_the_example(self) -> None:
+        source = "".join((TOP / "examples/kv_service" / name).read_text() for name in ("service.hpp", "server.cpp"))
+        for quoted in blocks("docs/start/first-service.md", "cpp"):
+            self.assertIn(" ".join(quoted.split()), " ".join(source.split()))
+
     def test_the_readme_and_the_first_peer_quote_the_compiled_example(self) -> None:
         source = (TOP / "examples/raft_peer/peer.cpp").read_text()
         self.assertLess(len(source.splitlines()), 60)

@@ -16,6 +16,7 @@
 #include "tests/mutants/known_seeds.hpp"
 #include "tests/mutants/reordered_queries.hpp"
 #include "tests/mutants/unawaited_replica.hpp"
+#include "tests/scripted/slow_counter.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -197,6 +198,11 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     result.violation = meant == mutant::C4 ? play_ended_sessions(seed) : play_unawaited_replica(seed);
     return result;
   }
+  if (meant == mutant::Q15) {
+    run_result result;
+    result.violation = slow_counter::play_barriers(seed);
+    return result;
+  }
   if (meant == mutant::H35 || meant == mutant::H36) {
     run_result result;
     result.violation = sharding::reordered_queries{seed}.play();
@@ -248,6 +254,7 @@ bool share_runs(mutant one, mutant other) {
                       of >= mutant::H30 && of <= mutant::H34,
                       of == mutant::H35 || of == mutant::H36,
                       of == mutant::N24,
+                      of == mutant::Q15,
                       of == mutant::H18,
                       of == mutant::C4 || of == mutant::H17 || of == mutant::R12 || of == mutant::H20 || of == mutant::T2 ? of
                                                                                                      : mutant::none};

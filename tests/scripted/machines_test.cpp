@@ -165,7 +165,7 @@ TEST_CASE("A scripted cluster reports replicas that differ, with its seed and a 
   CHECK_THROWS_WITH_AS((cluster.request(1), cluster.advance(1s)), doctest::Contains{"not deterministic"},
                        cluster_failure);
   total::is_noisy = false;
-  CHECK(diagram.read().find("differs from an earlier") != std::string::npos);
+  CHECK(diagram.read().find("differs from that of peer") != std::string::npos);
   CHECK_THROWS_WITH_AS(cluster.advance(1s), doctest::Contains{"seed 7 at "}, cluster_failure);
 }
 

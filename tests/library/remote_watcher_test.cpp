@@ -1,0 +1,83 @@
+// A watcher of effects in another actor system, whose connection breaks.
+#include "tests/library/nodes.hpp"
+#include "troupe/replicated.hpp"
+
+#include <caf/io/middleman.hpp>
+#include <netinet/in.h>
+#include <sys/socket.h>
+
+namespace troupe::library::remote_watcher_test {
+
+struct bell {
+  using messages = tags<tag<"ring", int>>;
+  using effects = tags<tag<"rung", int>>;
+  int handle(int tone, handler_context<bell>& with) { return with.emit(tone), ++rings; }
+  friend auto inspect(auto& f, bell& x) { return f(x.rings); }
+  int rings = 0;
+};
+
+struct networked_config : quiet_config {
+  networked_config() { load<caf::io::middleman>(); }
+};
+
+/// Breaks this process's connection to its own `port`.
+void break_connection_to(std::uint16_t port) {
+  for (int socket = 0; socket < 1024; ++socket) {
+    sockaddr_in other{};
+    socklen_t size = sizeof other;
+    if (::getpeername(socket, reinterpret_cast<sockaddr*>(&other), &size) == 0 && other.sin_family == AF_INET
+        && ntohs(other.sin_port) == port)
+      ::shutdown(socket, SHUT_RDWR);
+  }
+}
+
+TEST_CASE("A remote watcher that monitors its sender learns of a broken connection, and a new watch names the gap") {
+  networked_config host_config;
+  networked_config client_config;
+  caf::actor_system host{host_config};
+  caf::actor_system client{client_config};
+  const scratch_directory disk;
+  replicated<bell> replica{host, config_of(0, free_addresses(1), disk)};
+  replica.deliver_effects(
+      host.spawn([]() -> effect_receiver_of<bell>::behavior_type { return {[](std::uint64_t, int) {}}; }));
+  auto call = caf::make_function_view(replica.actor());
+
+  const caf::scoped_actor watcher{client};
+  const auto port = client.middleman().publish(caf::actor{watcher}, 0, "127.0.0.1");
+  REQUIRE(port.engaged());
+  const auto watch = [&] {
+    const auto proxy = host.middleman().remote_actor("127.0.0.1", *port);
+    REQUIRE(proxy.engaged());
+    replica.watch_effects(caf::actor_cast<effect_watcher_of<bell>>(*proxy));
+  };
+  const auto next = [&] {
+    std::string text = "nothing";
+    watcher->receive([&](std::uint64_t id, int) { text = "effect " + std::to_string(id); },
+                     [&](std::uint64_t id, effects_missed) {
+                       watcher->monitor(watcher->current_sender());
+                       text = "missed " + std::to_string(id);
+                     },
+                     [&](const caf::down_msg&) { text = "down"; }, caf::after(patience) >> [] {});
+    return text;
+  };
+  watch();
+  CHECK(next() == "missed 0");
+  REQUIRE(call(1).engaged());
+  CHECK(next() == "effect 1");
+
+  const caf::scoped_actor at_host{host};
+  at_host->monitor(*host.middleman().remote_actor("127.0.0.1", *port));
+  break_connection_to(*port);
+  CHECK(next() == "down");
+  at_host->receive([](const caf::down_msg&) {});
+  REQUIRE(call(2).engaged());
+  watch();
+  auto first = next();
+  if (first == "missed 1") // The relay had not fetched the second effect yet.
+    first = next();
+  CHECK((first == "missed 2" || first == "effect 2"));
+  REQUIRE(call(3).engaged());
+  CHECK(next() == "effect 3");
+}
+
+} // namespace troupe::library::remote_watcher_test
