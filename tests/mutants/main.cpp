@@ -183,7 +183,6 @@ std::string scenario_for(mutant awake) {
   case mutant::K12: return "stage/scenarios/lease-refused-candidate.scenario";
   case mutant::U1: return "stage/scenarios/slow-disks.scenario";
   case mutant::U2: return "stage/scenarios/slow-disks-election.scenario";
-  case mutant::U3: return "stage/scenarios/slow-voter.scenario";
   case mutant::U4: return "stage/scenarios/stuck-applier.scenario";
   case mutant::U5: return "stage/scenarios/lagging-follower.scenario";
   case mutant::U6: return "stage/scenarios/stuck-appliers.scenario";
