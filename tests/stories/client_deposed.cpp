@@ -66,6 +66,12 @@ TEST_CASE("R12, C2: a leader that is deposed by the very request that takes its 
       clients.submit_anything(group.random(3));
     group.sleep(100ms);
     group.disconnect(0);
+    const auto probe = std::make_shared<lost_request>();
+    group.network().watch([probe, first = group.node(0).id()](const peer_message& message) {
+      const auto* request = std::get_if<append_entries>(&message);
+      if (request != nullptr && request->about.to == first && !request->batches.empty())
+        *probe = lost_request{*request};
+    });
     for (int batch = 1 + group.random(5); batch > 0; --batch)
       clients.command(0, 1 + group.random(5));
     const auto leader = next_leader(group);
@@ -76,6 +82,7 @@ TEST_CASE("R12, C2: a leader that is deposed by the very request that takes its 
     group.expect(group.state(0).is_leader, "the one that was cut off has noticed");
     let_only_entries_through(group);
     group.connect(0);
+    group.runtime().tell(group.node(*leader).peer(), *probe); // Time alone resends no entries.
     group.sleep(1200ms);
     group.expect(!group.state(0).is_leader && group.state(0).commit > log_index{}, "it was not deposed by entries");
     clients.end();

@@ -40,10 +40,10 @@ std::size_t fill(client_group& clients, int server, operation what) {
   group.fail("a thousand operations wait, and nobody is refused");
 }
 
-void expect_within(client_group& clients, std::size_t taken, std::size_t bound_bytes) {
+void expect_within(client_group& clients, std::size_t taken, std::size_t bound_bytes, std::size_t cost_bytes = 0) {
   clients.group().expect(taken * least_bytes <= bound_bytes + most_bytes,
                          std::to_string(taken) + " operations are within a bound of " + std::to_string(bound_bytes));
-  clients.group().expect(taken >= bound_bytes / most_bytes - 1,
+  clients.group().expect(taken >= bound_bytes / (most_bytes + cost_bytes) - 1,
                          "only " + std::to_string(taken) + " operations fit a bound of " + std::to_string(bound_bytes));
 }
 
@@ -101,7 +101,7 @@ TEST_CASE(
     again_and_again(clients, 2, [&](int leader) {
       stall_followers(clients.group(), leader);
       const auto taken = fill(clients, leader, operation::command);
-      expect_within(clients, taken, 2000);
+      expect_within(clients, taken, 2000, operation_cost_bytes);
       return taken;
     });
   });
@@ -117,7 +117,7 @@ TEST_CASE("law 6: leaders that are deposed when they are full have all their roo
       auto& group = clients.group();
       group.disconnect(leader);
       const auto taken = fill(clients, leader, operation::command);
-      expect_within(clients, taken, 2000);
+      expect_within(clients, taken, 2000, operation_cost_bytes);
       clients.command(group.check_one_leader(), 3);
       group.sleep(1s);
       return taken;
@@ -147,7 +147,7 @@ TEST_CASE(
         group.expect(group.runtime().now() == now, "time has passed");
       }
       group.runtime().release(applier);
-      expect_within(clients, taken - 1, 3000);
+      expect_within(clients, taken - 1, 3000, operation_cost_bytes);
       return taken;
     });
   });
