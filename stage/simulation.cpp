@@ -142,6 +142,28 @@ void place_member_far_away(std::uint64_t seed, stage_knobs& knobs) {
   knobs.has_far_member = !knobs.shards && policy.log_entries + policy.trailing_entries <= 250 && chance.chance(50);
 }
 
+/// Rolled apart, too. With small limits, slow syncs or a thin link would only be overloaded.
+void add_lasting_condition(std::uint64_t seed, const simulation_options& options, stage_knobs& knobs) {
+  dice chance{seed ^ 0x6c617374696e67ull};
+  if (options.lasting_percent == 0 || options.faults_per_second <= 0 || knobs.is_served
+      || (options.faults.size() == fault_kinds && !chance.chance(options.lasting_percent)))
+    return;
+  const bool has_usual_limits = knobs.peers.limits.request_bytes == bounds{}.request_bytes;
+  std::vector<lasting_kind> kinds;
+  const auto offer = [&](lasting_kind what, fault_kind needed, std::size_t weight) {
+    kinds.insert(kinds.end(), options.faults.contains(needed) ? weight : 0, what);
+  };
+  offer(lasting_kind::slow_syncs, fault_kind::slow_disk, has_usual_limits ? 6 : 0);
+  if (!knobs.shards) {
+    offer(lasting_kind::frozen_applier, fault_kind::slow_apply, 2);
+    offer(lasting_kind::freezing_appliers, fault_kind::slow_apply, 1);
+    offer(lasting_kind::thin_link, fault_kind::way, has_usual_limits && knobs.nodes > 2 ? 4 : 0);
+    offer(lasting_kind::rollback, fault_kind::put_back, knobs.nodes > 2 ? 2 : 0);
+  }
+  if (!kinds.empty())
+    knobs.lasting = {kinds[chance.below(kinds.size())], chance.roll()};
+}
+
 } // namespace
 
 run_options plan_run(std::uint64_t seed, const simulation_options& options) {
@@ -168,6 +190,7 @@ run_options plan_run(std::uint64_t seed, const simulation_options& options) {
   give_leases(seed, run);
   place_member_far_away(seed, run.world.knobs);
   send_through_gates(seed, options.served_percent, run.world.knobs);
+  add_lasting_condition(seed, options, run.world.knobs);
   return run;
 }
 

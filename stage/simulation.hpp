@@ -28,6 +28,9 @@ struct simulation_options {
   unsigned wall_clock_percent = 0;
   /// So many runs of 100 are served: see `stage_knobs::is_served`.
   unsigned served_percent = 0;
+  /// So many runs of 100 that are not served end with a lasting condition; all do, if `faults` are only some kinds.
+  /// The condition is one of `slow-disk`, `slow-apply`, `way` and `put-back`, as far as `faults` has them.
+  unsigned lasting_percent = 0;
 };
 
 /// What a seed stands for.

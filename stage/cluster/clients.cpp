@@ -87,6 +87,17 @@ std::optional<operation_id> stage_clients::ask_once(peer_id id, const workload::
   return operation;
 }
 
+std::optional<direct_operation> stage_clients::ask_one(peer_id id) {
+  if (id == nobody || around_.peer_of(id) == nullptr)
+    return std::nullopt;
+  const auto client = any_client();
+  batch_draft draft;
+  const auto number = add(draft, client, id, around_.next(client, id));
+  const direct_operation one{number, draft.what, id, draft.store, around_.runtime.now()};
+  submit(std::move(draft), client, id);
+  return one;
+}
+
 void stage_clients::ask(unsigned client, peer_id id) {
   if (around_.peer_of(id) == nullptr)
     return;

@@ -33,6 +33,8 @@ public:
   void ask_once(peer_id id);
   /// The same with an operation of the caller's own; nothing if the node is down.
   std::optional<operation_id> ask_once(peer_id id, const workload::request& request);
+  /// One operation of the workload at a node, without a gate; nothing if the node is down.
+  std::optional<direct_operation> ask_one(peer_id id);
   /// From now on, each operation goes through its node's port.
   void use_ports(stage_ports& ports) { ports_ = &ports; }
   /// A node has begun a life.

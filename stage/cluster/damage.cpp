@@ -70,6 +70,15 @@ void stage_damage::put_back(peer_id id) {
   make_impostor(id);
 }
 
+void stage_damage::revert(peer_id id) {
+  world_.crash(id);
+  world_.note(trace_event::kind::strikes, id, [] { return std::string{"is reverted to a copy of this boot"}; });
+  world_.files(id).put_back();
+  of(id).is_reverted = true;
+  world_.node(id).forgive();
+  world_.start(id);
+}
+
 void stage_damage::make_impostor(peer_id id) {
   of(id).is_doomed = of(id).is_impostor = true;
   world_.node(id).forgive();

@@ -21,6 +21,7 @@ public:
   struct disk_damage {
     bool is_doomed = false;        ///< A fault may keep the node from taking part, until `outlive`.
     bool is_impostor = false;      ///< The disk is not the one that its peers have met: wiped, or an older copy.
+    bool is_reverted = false;      ///< To a copy of the same boot, which no link can tell from the disk.
     bool has_lied = false;         ///< Since the last start that was weighed.
     unsigned lies = 0;             ///< Faults that have it lie about syncs.
     std::uint64_t backup_boot = 0; ///< 0: there is no copy of this disk.
@@ -37,6 +38,8 @@ public:
   void wipe(peer_id id);
   void back_up(peer_id id);
   void put_back(peer_id id);
+  /// Restarts the node from a copy that `back_up` has made in its present life.
+  void revert(peer_id id);
 
   /// The node gets an empty disk, which excuses nothing.
   void replace_disk(peer_id id);

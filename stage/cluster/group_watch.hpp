@@ -48,6 +48,8 @@ public:
   /// A life of a replica begins. With `keeps_leases`, the promises of its earlier lives still bind it.
   void begins(peer_id id, bool keeps_leases);
   void applies(peer_id id, const command& what);
+  /// The node has sent or written what only the leader of that term does.
+  void note_leader(peer_id id, term_number term);
   /// Both precede the end of a life.
   void is_killed(peer_id id);
   void crashes(peer_id id);
@@ -75,7 +77,6 @@ private:
   [[nodiscard]] const durable_model& disk(peer_id id) const { return *disks_.at(id); }
   [[nodiscard]] bool has_won_its_term(peer_id id) const;
   void observe(const peer_message& message);
-  void note_leader(peer_id id, term_number term);
   void note_reply(const append_reply& reply);
 
   stage_world& world_;

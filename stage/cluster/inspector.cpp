@@ -96,8 +96,9 @@ void stage_inspector::check_bookkeeping(peer_id id) {
     return;
   for (const auto& follower : mine->followers) {
     const auto& theirs = world_.disk(follower.id);
-    // A loss counts from when the leader has heard of it.
-    if (world_.damage().at(follower.id).is_doomed || world_.is_retired(follower.id) || theirs.vote().lost != 0
+    const auto& damage = world_.damage().at(follower.id);
+    // A loss counts from when the leader has heard of it. L23 judges a reverted follower.
+    if (damage.is_doomed || damage.is_reverted || world_.is_retired(follower.id) || theirs.vote().lost != 0
         || follower.match == log_index{} || theirs.vote().current_term != mine->term)
       continue;
     const auto* there = theirs.durable_at(follower.match);

@@ -112,6 +112,17 @@ void add_zone_knobs(stage_knobs& knobs, std::uint64_t zones, duration repair_aft
     knobs.shards->options.repair_after = repair_after;
 }
 
+std::string to_string(const lasting_condition& condition) {
+  switch (condition.what) {
+  case lasting_kind::slow_syncs: return "slow syncs";
+  case lasting_kind::frozen_applier: return "a frozen applier";
+  case lasting_kind::freezing_appliers: return "appliers that all freeze";
+  case lasting_kind::thin_link: return "a thin link";
+  case lasting_kind::rollback: return "a reverted follower";
+  }
+  return {};
+}
+
 std::string to_string(const stage_knobs& knobs) {
   const auto& times = knobs.peers.times;
   const auto& limits = knobs.peers.limits;
@@ -136,6 +147,7 @@ std::string to_string(const stage_knobs& knobs) {
     line += ", read lease " + to_text(times.read_lease) + " at " + std::to_string(knobs.lease_clock_percent) + " %";
   line += knobs.wall_clocks ? ", wall clocks" : "";
   line += knobs.has_far_member ? ", a far member" : "";
+  line += knobs.lasting ? ", at last " + to_string(*knobs.lasting) : "";
   for (std::size_t i = 0; i < knobs.clock_percent.size(); ++i)
     line += (i == 0 ? ", clocks at " : "/") + std::to_string(knobs.clock_percent[i]);
   return knobs.clock_percent.empty() ? line : line + " %";

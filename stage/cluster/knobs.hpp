@@ -15,6 +15,16 @@
 
 namespace troupe {
 
+enum class lasting_kind : std::uint8_t { slow_syncs, frozen_applier, freezing_appliers, thin_link, rollback };
+
+/// What stays wrong in the last phase of a run (lasting.hpp).
+struct lasting_condition {
+  lasting_kind what = lasting_kind::slow_syncs;
+  std::uint64_t seed = 0; ///< Decides its details.
+};
+
+[[nodiscard]] std::string to_string(const lasting_condition& condition);
+
 struct stage_knobs {
   std::uint64_t nodes = 3;
   /// The first so many nodes vote in group 0, and the others learn. 0: all vote.
@@ -51,6 +61,8 @@ struct stage_knobs {
   unsigned keys = 6;
   /// After the faults, one member must catch up from far away (far_member.hpp).
   bool has_far_member = false;
+  /// Not for served runs.
+  std::optional<lasting_condition> lasting;
 
   /// The options of one node, as its clock has them.
   [[nodiscard]] peer_options options_of(peer_id node) const;

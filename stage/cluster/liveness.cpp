@@ -2,6 +2,7 @@
 
 #include "messages/text.hpp"
 #include "stage/cluster/far_member.hpp"
+#include "stage/cluster/lasting.hpp"
 #include "stage/cluster/world.hpp"
 
 #include <algorithm>
@@ -45,6 +46,11 @@ public:
     world_.effects().demand_all(core_);
     demand_one_state();
     world_.program().demand_switch(core_);
+    if (world_.knobs().lasting) {
+      core_ = play_lasting_condition(world_);
+      demand_ends();
+      demand_one_state();
+    }
     clients_.finish(core_);
     if (auto trouble = world_.asked().final_trouble())
       fail(*trouble);

@@ -10,7 +10,7 @@ class stage_world;
 void demand_leader_of_first_quorum(stage_world& world);
 
 /// Heals a quorum, which must elect, serve and agree (L1 to L9). With shards, all nodes are healed after a while: then
-/// every shard must arrive and serve.
+/// every shard must arrive and serve. A lasting condition may follow (lasting.hpp).
 void demand_liveness(stage_world& world);
 
 } // namespace troupe

@@ -16,8 +16,16 @@ caf::behavior play_sender() {
 } // namespace
 
 void stage_ports::open(peer_id id) {
-  if (world_.program().newest())
+  if (world_.program().newest() || are_all_open_)
     ports_[id] = spawn(id, {});
+}
+
+void stage_ports::open_all() {
+  are_all_open_ = true;
+  replying_.clear();
+  for (const auto id : world_.ids())
+    if (!world_.program().newest() && world_.is_alive(id))
+      open(id);
 }
 
 node_port_actor stage_ports::spawn(peer_id id, const read_policy& reads) {
@@ -45,7 +53,8 @@ void stage_ports::send(unsigned client, peer_id id, operation_id number, call wh
   }
   by_operation_[number] = from;
   caf::send_as(from->handle, ports_.at(id), std::move(what));
-  if (!typed_parts::has_monitors(*world_.program().newest()) || !world_.chance().chance(10))
+  const auto& newest = world_.program().newest();
+  if (!newest || !typed_parts::has_monitors(*newest) || !world_.chance().chance(10))
     return;
   world_.note(trace_event::kind::strikes, id, [&] { return "the actor of client " + text(client + 1) + " exits"; });
   caf::anon_send_exit(std::exchange(from->handle, nullptr), caf::exit_reason::user_shutdown);

@@ -18,6 +18,8 @@ public:
 
   /// A life of the node has begun.
   void open(peer_id id);
+  /// From now on, each node has a port, whatever its program.
+  void open_all();
   /// Returns a new port at a node. Only one with the default `reads` reports its senders' exits.
   [[nodiscard]] node_port_actor spawn(peer_id id, const read_policy& reads);
   /// Sends an operation from that client's present actor at a node.
@@ -41,6 +43,7 @@ private:
 
   stage_world& world_;
   std::map<peer_id, node_port_actor> ports_;
+  bool are_all_open_ = false;
   std::map<std::pair<peer_id, unsigned>, std::shared_ptr<sender>> present_;
   std::map<operation_id, std::shared_ptr<sender>> by_operation_;
   std::map<sender_id, std::shared_ptr<sender>> by_id_;

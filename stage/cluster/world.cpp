@@ -1,6 +1,7 @@
 #include "stage/cluster/world.hpp"
 
 #include "messages/mutant.hpp"
+#include "messages/replication.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/liveness.hpp"
 #include "stage/cluster/node_workload.hpp"
@@ -24,12 +25,14 @@ stage_world::stage_world(std::uint64_t seed, world_options options, std::unique_
   groups_[no_group] = std::make_unique<group_watch>(*this, no_group, members_.founders());
   watch_network();
   watch_root();
+  watch_replicators();
   nodes_.resize(nodes());
   for (const auto id : ids())
     add_node(id);
 }
 
 stage_world::~stage_world() {
+  runtime_.before_message = nullptr;
   ledger_.on_each = nullptr;
   ledger_.on_loaded = nullptr;
   ledger_.on_agenda = nullptr;
@@ -117,6 +120,8 @@ void stage_world::watch_root() {
   checker().on_written = [this](peer_id id, const log_write& write) {
     if (write.truncate_from)
       marks_.hit(sometimes::conflicting_entries_cut_off);
+    if (nodes() == 1 && !prepares_ && !write.append.empty()) // A lone node sends no message that would show it.
+      group(no_group).note_leader(id, write.append.back().term());
     sessions_.writes(write);
     trace_.fold(id.value() << 32 ^ write.append.size());
   };
@@ -154,6 +159,17 @@ void stage_world::watch_root() {
     });
     if (event != nullptr)
       event->applied = applied;
+  };
+}
+
+void stage_world::watch_replicators() {
+  runtime_.before_message = [this](peer_id owner, const caf::abstract_actor&, caf::mailbox_element& what) {
+    if (!what.content().match_elements<follower_heard>())
+      return;
+    const auto& report = what.content().get_as<follower_heard>(0);
+    if (report.is_rolled_back && !damage_.at(report.follower).is_reverted)
+      runtime_.judge().fail("I51: node " + text(owner) + " takes node " + text(report.follower)
+                            + " for rolled back, and it is not");
   };
 }
 

@@ -177,6 +177,7 @@ private:
   [[nodiscard]] link_surroundings surroundings_of_links();
   void watch_network();
   void watch_root();
+  void watch_replicators();
   void add_node(peer_id id);
   [[nodiscard]] std::shared_ptr<state_machine> make_machine(peer_id id);
   /// Returns whether the node has started.

@@ -36,7 +36,7 @@ void delayed_storage::submit(std::vector<log_write> writes, std::function<void()
     break_sync(false);
   }
   const auto span = static_cast<std::uint64_t>((latency_.most + valve_->extra - latency_.least).count());
-  const auto wait = latency_.least + duration{static_cast<duration::rep>(chance_.below(span + 1))};
+  const auto wait = latency_.least + valve_->fixed + duration{static_cast<duration::rep>(chance_.below(span + 1))};
   // The power may go, and this object with it, before the sync is due.
   std::weak_ptr<bool> powered = powered_;
   auto due = [this, powered, done = std::move(done)] {

@@ -97,6 +97,22 @@ bool needs_shards(mutant awake) {
       || awake == mutant::N21 || awake == mutant::N22;
 }
 
+/// Returns the kind of fault whose lasting condition finds a mutant; empty for the others.
+std::string lasting_fault_for(mutant awake) {
+  switch (awake) {
+  case mutant::U1:
+  case mutant::U2:
+  case mutant::U3: return "slow-disk";
+  case mutant::U4:
+  case mutant::U6:
+  case mutant::U11: return "slow-apply";
+  case mutant::U7: return "way";
+  case mutant::U8:
+  case mutant::U9: return "put-back";
+  default: return {};
+  }
+}
+
 /// Replaces the run's faults. `path` begins at the top of the repository, where script/mutants runs.
 run_options with_plan(run_options run, const char* path) {
   auto plan = read_faults(path);
@@ -126,12 +142,18 @@ run_options with_clocks_ahead(run_options run) {
 /// What `troupe sim --mutant NAME --seed N` plays; R12 with `--peers 3 --plan tests/mutants/comebacks.plan`, or it
 /// would need hundreds of seeds. For a mutant that needs Redis clients, every run has just those.
 /// For T2, D13 and D14, every run has wall clocks and is not served.
+/// A mutant of a lasting condition is played with `--hours 1s`, and with `--faults` of that one kind.
 run_options run_for(mutant awake, std::uint64_t seed) {
   simulation_options options;
   options.faults = std::get<std::set<fault_kind>>(parse_fault_kinds("all"));
   options.sharded = needs_shards(awake);
   options.served_percent = clients_for(awake) ? 100 : served_percent;
   options.wall_clock_percent = data_percent;
+  options.lasting_percent = lasting_percent;
+  if (const auto kind = lasting_fault_for(awake); !kind.empty()) {
+    options.faults = std::get<std::set<fault_kind>>(parse_fault_kinds(kind));
+    options.lasts = std::chrono::seconds{1};
+  }
   if (awake == mutant::T2 || awake == mutant::D13 || awake == mutant::D14) { // Only that oracle knows the log's time.
     options.served_percent = 0;
     options.wall_clock_percent = 100;
@@ -245,6 +267,7 @@ bool share_runs(mutant one, mutant other) {
   const auto traits = [](mutant of) {
     return std::tuple{clients_for(of),
                       scenario_for(of),
+                      lasting_fault_for(of),
                       needs_shards(of),
                       needs_lab(of),
                       needs_healing(of),

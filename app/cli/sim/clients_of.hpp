@@ -15,6 +15,9 @@ inline constexpr unsigned data_percent = 25;
 /// Of 100 runs, in so many clients are Redis connections.
 inline constexpr unsigned served_percent = 33;
 
+/// Of 100 runs that are not served, so many end with a lasting condition.
+inline constexpr unsigned lasting_percent = 75;
+
 /// Returns Redis clients for a served run. Direct clients use the small store of `lab_workload` in a sharded cluster,
 /// the whole data model where nodes have wall clocks, and else strings.
 [[nodiscard]] std::unique_ptr<workload> clients_of(const stage_knobs& knobs);

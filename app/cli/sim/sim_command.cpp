@@ -222,6 +222,7 @@ prepared_command prepare_simulation(const sim_settings& settings) {
   options.plain_knobs = settings.plain_knobs;
   options.sharded = settings.sharded;
   options.served_percent = served_percent;
+  options.lasting_percent = lasting_percent;
   options.wall_clock_percent = data_percent;
   auto kinds = parse_fault_kinds(settings.faults);
   if (const auto* words = std::get_if<std::string>(&kinds))
