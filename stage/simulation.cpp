@@ -159,6 +159,7 @@ void add_lasting_condition(std::uint64_t seed, const simulation_options& options
     offer(lasting_kind::freezing_appliers, fault_kind::slow_apply, 1);
     offer(lasting_kind::thin_link, fault_kind::way, has_usual_limits && knobs.nodes > 2 ? 4 : 0);
     offer(lasting_kind::rollback, fault_kind::put_back, knobs.nodes > 2 ? 2 : 0);
+    offer(lasting_kind::clones, fault_kind::put_back, knobs.nodes > 1 ? 1 : 0);
   }
   if (!kinds.empty())
     knobs.lasting = {kinds[chance.below(kinds.size())], chance.roll()};

@@ -119,6 +119,7 @@ std::string to_string(const lasting_condition& condition) {
   case lasting_kind::freezing_appliers: return "appliers that all freeze";
   case lasting_kind::thin_link: return "a thin link";
   case lasting_kind::rollback: return "a reverted follower";
+  case lasting_kind::clones: return "clones";
   }
   return {};
 }

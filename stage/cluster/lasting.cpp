@@ -1,5 +1,6 @@
 #include "stage/cluster/lasting.hpp"
 
+#include "actors/peer/handover_backoff.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/world.hpp"
 
@@ -33,6 +34,7 @@ public:
     case lasting_kind::freezing_appliers: freeze_all_appliers(); break;
     case lasting_kind::thin_link: thin_link(); break;
     case lasting_kind::rollback: roll_back(); break;
+    case lasting_kind::clones: boot_clones(); break;
     }
     return {nodes_.begin(), nodes_.end()};
   }
@@ -42,8 +44,9 @@ private:
 
   // The times are fixed, because random ones let some vote come in time sooner or later.
   void slow_syncs() {
-    const auto sync = knobs_.peers.times.election_timeout_min * static_cast<int>(1 + chance_.below(8)) / 2;
-    const bool are_all_slow = chance_.chance(50);
+    const auto halves = chance_.chance(50) ? 8 : static_cast<int>(1 + chance_.below(7));
+    const auto sync = knobs_.peers.times.election_timeout_min * halves / 2;
+    const bool are_all_slow = chance_.chance(40);
     std::size_t quick = 0;
     for (const auto id : nodes_) {
       if (!are_all_slow && chance_.chance(40)) {
@@ -65,6 +68,8 @@ private:
     frozen_ = chance_.chance(60) ? world_.leader() : any_node();
     strike(fault_kind::slow_apply, frozen_, for_good);
     disturb_and_settle();
+    if (nodes_.size() > 1) // A node that has handed over lately waits before it does so again.
+      runtime_.run_until(runtime_.now() + handover_backoff::longest_wait, [&] { return world_.leader() != frozen_; });
     demand_service();
     end(fault_kind::slow_apply);
   }
@@ -98,7 +103,11 @@ private:
       static_cast<void>(world_.clients().ask_one(world_.leader()));
       runtime_.run_for(world_.time_per_entry());
     }
-    fault thin{.what = fault_kind::way, .lasts = for_good, .node = world_.leader(), .other = far, .side = {}};
+    fault thin;
+    thin.what = fault_kind::way;
+    thin.lasts = for_good;
+    thin.node = world_.leader();
+    thin.other = far;
     thin.quality.bytes_per_second = static_cast<std::uint64_t>(rate);
     world_.strike(thin);
     end(fault_kind::isolate);
@@ -147,6 +156,17 @@ private:
     demand_service();
   }
 
+  // I14 fails if a node takes an original for an older copy.
+  void boot_clones() {
+    for (int round = 0; round < 2; ++round) {
+      const auto original = any_node();
+      world_.note(trace_event::kind::strikes, original, [] { return std::string{"a clone of it dials the others"}; });
+      for (const auto id : nodes_)
+        world_.identities().receive_clone(original, id);
+      serve_one_round();
+    }
+  }
+
   // -- what happens --------------------------------------------------------------------------------------------------
 
   void heal_all() {
@@ -162,7 +182,11 @@ private:
   }
 
   void strike(fault_kind what, peer_id id, duration lasts) {
-    world_.strike({.what = what, .lasts = lasts, .node = id, .side = {}});
+    fault one;
+    one.what = what;
+    one.lasts = lasts;
+    one.node = id;
+    world_.strike(one);
   }
 
   void end(fault_kind what) {
@@ -185,7 +209,7 @@ private:
         if (const auto one = world_.clients().ask_one(id))
           asked_.push_back(*one);
         runtime_.run_for(pause);
-        if (const auto late = world_.ledger().overdue(runtime_.now(), longest_deadline() + unit_))
+        if (const auto late = world_.ledger().overdue(runtime_.now(), longest_wait()))
           fail("L21: " + *late);
       }
   }
@@ -205,8 +229,9 @@ private:
     throw story_failed{what + " (" + to_string(condition_) + ")"};
   }
 
-  // Clocks run at 80 to 125 percent.
-  [[nodiscard]] duration longest_deadline() const { return knobs_.peers.client_deadline * 5 / 4; }
+  // An operation may gather in its port behind a batch that the peer does not accept. Its own deadline begins when that
+  // batch has ended. Clocks run at 80 to 125 percent.
+  [[nodiscard]] duration longest_wait() const { return 2 * (knobs_.peers.client_deadline * 5 / 4 + unit_); }
   [[nodiscard]] duration shortest_deadline() const { return knobs_.peers.client_deadline * 4 / 5; }
 
   /// Returns how many bytes the leader must send to a follower.

@@ -100,15 +100,11 @@ bool needs_shards(mutant awake) {
 /// Returns the kind of fault whose lasting condition finds a mutant; empty for the others.
 std::string lasting_fault_for(mutant awake) {
   switch (awake) {
-  case mutant::U1:
-  case mutant::U2:
-  case mutant::U3: return "slow-disk";
-  case mutant::U4:
-  case mutant::U6:
-  case mutant::U11: return "slow-apply";
   case mutant::U7: return "way";
   case mutant::U8:
-  case mutant::U9: return "put-back";
+  case mutant::U9:
+  case mutant::U10: return "put-back";
+  case mutant::U11: return "slow-apply";
   default: return {};
   }
 }

@@ -148,6 +148,32 @@ TEST_CASE("One seed gives one run of the whole world, and another seed another")
   CHECK(hashes.size() == played);
 }
 
+TEST_CASE("Clusters of one and two nodes keep all promises") {
+  over_seeds(6, [](std::uint64_t seed) {
+    auto options = short_runs();
+    options.nodes = 1 + seed % 2;
+    CHECK(play(seed, plan_run(seed, options), registers).violation.value_or("") == "");
+  });
+}
+
+TEST_CASE("A cluster serves with each lasting condition") {
+  over_seeds(2, [](std::uint64_t seed) {
+    run_options run;
+    run.world.knobs = plain_knobs(3 + 2 * (seed % 2));
+    run.world.knobs.operations_per_second = 5;
+    run.lasts = 1s;
+    const auto without = play(seed, run, registers);
+    for (const auto what : {lasting_kind::slow_syncs, lasting_kind::frozen_applier, lasting_kind::freezing_appliers,
+                            lasting_kind::thin_link, lasting_kind::rollback, lasting_kind::clones}) {
+      run.world.knobs.lasting = {what, seed};
+      INFO(to_string(run.world.knobs));
+      const auto result = play(seed, run, registers);
+      CHECK(result.violation.value_or("") == "");
+      CHECK(result.operations.answered > without.operations.answered + 30);
+    }
+  });
+}
+
 TEST_CASE("Telling a run in words changes nothing of it") {
   over_seeds(5, [](std::uint64_t seed) {
     auto run = plan_run(seed, short_runs());
