@@ -100,6 +100,7 @@ bool needs_shards(mutant awake) {
 /// Returns the kind of fault whose lasting condition finds a mutant; empty for the others.
 std::string lasting_fault_for(mutant awake) {
   switch (awake) {
+  case mutant::U3: return "slow-disk";
   case mutant::U7: return "way";
   case mutant::U8:
   case mutant::U9:
