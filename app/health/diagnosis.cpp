@@ -436,12 +436,13 @@ void diagnosis::check_log(const member_health& one) {
     return each.report && std::ranges::count(each.report->rolled_back, id) > 0;
   };
   if (std::ranges::any_of(members_, has_noticed_rollback))
-    problems_.push_back({"rolled_back", id,
-                         node_name(id)
-                             + " was rolled back: it lacks entries that it has acknowledged, and counts for "
-                               "no quorum",
-                         "bring back all other voters: the leader refills it once each has replied; if that cannot be,",
-                         remedy::replace_member});
+    problems_.push_back(
+        {"rolled_back", id,
+         node_name(id)
+             + " was rolled back: it lacks entries that it has acknowledged, and counts for "
+               "no quorum",
+         "the leader refills it once all other voters reply; if one cannot, replace the reverted member:",
+         remedy::replace_member});
   else if (one.report && !one.report->can_vote)
     problems_.push_back({"cannot_vote", id, node_name(id) + " cannot vote: its log was damaged",
                          "keep it running: a leader repairs its log, if the others can elect one"});

@@ -115,8 +115,8 @@ void explain_full_memory(cluster_problem& full, const diagnosis& found, const no
                                [id](const member_health& one) { return one.member.id == id && one.role == "learner"; });
   };
   auto voters = status.memory;
-  std::erase_if(voters,
-                [&](const auto& each) { return full.node == nobody ? is_learner(each.first) : full.node != each.first; });
+  std::erase_if(
+      voters, [&](const auto& each) { return full.node == nobody ? is_learner(each.first) : full.node != each.first; });
   if (const auto cause = find_memory_cause(voters)) {
     full.text += "; " + cause->text;
     if (!status.shards || !cause->is_obvious || voters.at(cause->node).is_limit_too_low())
@@ -139,6 +139,9 @@ void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const n
   auto problems = found.problems();
   if (status.shards)
     std::ranges::move(shard_problems(*status.shards, status.peer), std::back_inserter(problems));
+  for (const auto& cause : found.problems())
+    if (cause.code == "rolled_back")
+      std::erase_if(problems, [&](const auto& each) { return each.code == "lagging" && each.node == cause.node; });
   for (auto& each : problems)
     if (each.code == "memory_full")
       explain_full_memory(each, found, status);

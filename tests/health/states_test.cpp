@@ -214,11 +214,19 @@ TEST_CASE("Disks whose syncs all take over a second are slow, and neither hang n
 
 TEST_CASE("A rolled-back follower is not called lagging, and is no problem once it is refilled") {
   virtual_cluster three;
+  SUBCASE("unsharded") {}
+  SUBCASE("sharded") {
+    sharded([](auto& view, auto&) {
+      view.health[{data_group_id, peer_id{2}}] = sharding::replica_health::lagging;
+    })(three);
+  }
+  three.nodes[2].monitor = {}; // It has restarted.
   three.at(1).rolled_back = {peer_id{2}};
   three.at(1).followers[0].match = three.at(2).commit = three.at(2).applied = log_index{};
   three.run(9s);
   CHECK(problem_lines(three).size() == 1);
   CHECK(three.seen_by(3).members()[1].lag == 100);
+  three.nodes[3].service.shards.reset();
   three.at(1).rolled_back.clear();
   three.at(1).followers[0].match = three.at(2).commit = three.at(2).applied = three.at(1).last;
   three.run(2s);

@@ -66,7 +66,8 @@ TEST_CASE("a subscriber whose window stays full gets all messages, and vanished 
   }
   SUBCASE("TLS and I/O threads") {
     one.credentials = ca.trusted_by(ca.client());
-    flags = flags_of(ca.write(files / "1", ca.node(1)), {"--client-keepalive", "3s", "--io-threads", "2"});
+    flags =
+        flags_of(ca.write(files / "1", ca.node(1)), {"--client-keepalive=3s", "--io-threads=2", "--tls-auth-clients"});
   }
   one.start(1, flags);
   one.must_set({1}, "k", "v");

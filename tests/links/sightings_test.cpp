@@ -49,8 +49,10 @@ TEST_CASE("a process that ends is seen to close both links, and to refuse") {
     again.me.start_ids = {21, 20};
     two = std::make_unique<host>(again);
     two->open({{peer_id{1}, one.door.bound}});
-    CHECK(sees(one, link_sight::inward_open).boot == 2);
-    CHECK(sees(one, link_sight::outward_open).boot == 2);
+    seen.clear();
+    while (seen.size() < 2) // In either order.
+      seen.insert(await<link_sighting>(one.local, [](const auto& m) { return m.boot == 2; }).what);
+    CHECK(seen == std::set{link_sight::outward_open, link_sight::inward_open});
   }
 }
 
