@@ -99,7 +99,7 @@ private:
         + per_second(2 * nodes_.size() * (knobs_.value_bytes + 3 * message_bytes), unit_);
     const auto rate = load / 0.6;
     strike(fault_kind::isolate, far, for_good);
-    for (int turn = 0; turn < 2000 && per_second(backlog_of(far), 4 * unit_) < rate; ++turn) {
+    for (int turn = 0; turn < 1000 && per_second(backlog_of(far), 4 * unit_) < rate; ++turn) {
       static_cast<void>(world_.clients().ask_one(world_.leader()));
       runtime_.run_for(world_.time_per_entry());
     }
@@ -121,6 +121,7 @@ private:
       goal = world_.checker().committed();
       ask_for(1);
     }
+    ask_for(10);
     demand_service();
     end(fault_kind::way);
   }
