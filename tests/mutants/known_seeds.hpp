@@ -51,7 +51,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::H33, 4},       known_seed{mutant::H36, 2},       known_seed{mutant::W1, 2},
     known_seed{mutant::W2, 2},        known_seed{mutant::W4, 2},        known_seed{mutant::W5, 7},
     known_seed{mutant::W6, 2},        known_seed{mutant::W7, 5},        known_seed{mutant::W8, 6},
-    known_seed{mutant::N23, 2},       known_seed{mutant::U3, 37},       known_seed{mutant::U7, 2},
+    known_seed{mutant::N23, 2},       known_seed{mutant::U3, 37},       known_seed{mutant::U7, 10},
     known_seed{mutant::U8, 3},        known_seed{mutant::U9, 3},        known_seed{mutant::U10, 4},
     known_seed{mutant::U11, 2},
 };
