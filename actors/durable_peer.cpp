@@ -53,9 +53,12 @@ public:
       if (m.reason)
         send(this, stop_peer{});
     });
-    set_down_handler([this](const caf::down_msg& m) { quit(m.reason); });
     return {[this](const caf::actor& peer, const caf::actor& closer) {
       peer_ = caf::actor_cast<peer_actor>(peer);
+      set_down_handler([this, awaited = closer.address()](const caf::down_msg& m) {
+        if (m.source == awaited)
+          quit(m.reason);
+      });
       monitor(closer);
       survive_stray_messages(*this);
       become(passing());
@@ -154,7 +157,8 @@ struct durable_peer::inside {
   }
 
   ~inside() {
-    caf::anon_send(handle, stop_peer{});
+    caf::anon_send(handle, stop_peer{}); // Behind the messages that it still holds.
+    front.handle->attach_functor([own = peer] { caf::anon_send(own, stop_peer{}); }); // It may have been killed.
     const caf::scoped_actor self{closer->home_system()};
     self->wait_for(closer, handle);
   }

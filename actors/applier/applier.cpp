@@ -15,6 +15,8 @@ namespace troupe {
 
 namespace {
 
+constexpr const char* service_has_thrown = "the service has thrown an exception";
+
 class applier_impl : public on_loop<applier_actor::base> {
   template <class Message>
   auto from_peer() {
@@ -39,13 +41,10 @@ public:
     });
     if (parts.options.state_hash_entries == 0)
       core_.ignore_hashes();
+    if (!parts.options.has_long_evaluations) // Otherwise deadlines pause, and only the peer knows for how long.
+      core_.drop_overdue_queries(parts.options.times.election_timeout_min);
     if (service_)
       listen_to_service();
-    set_down_handler([this](const caf::down_msg& m) {
-      if (m.reason == caf::exit_reason::unhandled_exception || m.reason == caf::sec::runtime_error)
-        return fail("the service has thrown an exception");
-      quit(caf::exit_reason::user_shutdown); // Its owner has closed it.
-    });
   }
 
   behavior_type make_behavior() override {
@@ -87,30 +86,46 @@ private:
     monitor(service_);
     set_default_handler(drop_stray_message);
     set_error_handler([this](const caf::error& why) {
-      if (why == caf::sec::unexpected_message && current_sender() == service_)
+      if (current_sender() == ctrl())
+        fail("the service has passed a message to an actor that has ended");
+      else if (why == caf::sec::unexpected_message && current_sender() == service_)
         fail("the service has no handler for applied_command");
       else
         log_service_error(why);
+    });
+    set_down_handler([this](const caf::down_msg& m) {
+      if (m.source != service_.address())
+        return;
+      if (m.reason == caf::exit_reason::unhandled_exception || m.reason == caf::sec::runtime_error)
+        return fail(service_has_thrown);
+      if (m.reason && m.reason != caf::exit_reason::user_shutdown && m.reason != caf::exit_reason::kill)
+        logs().warn("event=service_ended why={}", in_log_quotes(system().render(m.reason)));
+      quit(caf::exit_reason::user_shutdown);
     });
   }
 
   // CAF replies to a request also if its handler returns nothing.
   template <class Message>
   void request_service(Message& last) {
-    constexpr bool is_snapshot = std::is_same_v<Message, installed_snapshot>;
-    const auto note_error = [this, index = last.index](const caf::error& why) {
-      if (!current_sender()) // The mailbox was closed, so nothing is handled. The down handler learns why.
-        return;
-      if (why == caf::sec::unexpected_message)
-        return fail(std::string{"the service has no handler for "} + (is_snapshot ? "installed_snapshot" : "applied_command"));
-      const bool is_value = why == caf::sec::unexpected_response;
-      if (is_snapshot && !is_value)
-        return fail("the service has refused the snapshot of index " + text(index) + ": " + system().render(why));
-      if (!is_value)
-        log_service_error(why);
-      step(service_done{});
-    };
-    request(service_, caf::infinite, std::move(last)).then([this] { step(service_done{}); }, note_error);
+    const auto snapshot = std::is_same_v<Message, installed_snapshot> ? std::optional{last.index} : std::nullopt;
+    request(service_, caf::infinite, std::move(last))
+        .then([this] { step(service_done{}); }, [this, snapshot](const caf::error& why) { note_error(why, snapshot); });
+  }
+
+  void note_error(const caf::error& why, std::optional<log_index> snapshot) {
+    // A closed mailbox has handled nothing. If it is the service's own, the down handler ends this actor first.
+    if (!current_sender())
+      return delayed_send(untyped(applier_actor{this}), std::chrono::seconds{5}, caf::error{why});
+    if (why == caf::exit_reason::unhandled_exception)
+      return fail(service_has_thrown);
+    if (why == caf::sec::unexpected_message)
+      return fail(std::string{"the service has no handler for "} + (snapshot ? "installed_snapshot" : "applied_command"));
+    if (why != caf::sec::unexpected_response) { // That is a value.
+      if (snapshot)
+        return fail("the service has refused the snapshot of index " + text(*snapshot) + ": " + system().render(why));
+      log_service_error(why);
+    }
+    step(service_done{});
   }
 
   // Ending here would end every replica, and again at each replay.

@@ -409,6 +409,8 @@ void applier_core::advance(answer_queries& request) {
 
 // A refusal ends the rest of its batch. No other cause makes a query `uncertain`, so the sender knows which one threw.
 void applier_core::advance(queries& batch) {
+  if (query_grace_ && now_ - *query_grace_ > batch.deadline())
+    return abandon_front(refusal::not_ready);
   auto portion =
       batch.advance(TROUPE_MUTANT(reads_speculative_state) && speculative_ ? speculative_->fork() : *machine_);
   if (!batch.thrown() || portion.answers.count() > 0)

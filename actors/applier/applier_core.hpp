@@ -72,6 +72,9 @@ public:
   /// The applier neither hashes the state nor checks a logged hash.
   void ignore_hashes() { checks_hashes_ = false; }
 
+  /// Queries that are `grace` past their deadline are refused instead of executed. Nobody awaits them any more.
+  void drop_overdue_queries(duration grace) { query_grace_ = grace; }
+
 private:
   class service_machine;
   using entries = entries_workload<awaiting>;
@@ -167,6 +170,7 @@ private:
   duration applying_{};             ///< Spent on entries since the last `applied`.
   std::deque<hashed_place> hashes_; ///< The newest few hashes. The leader's entry may refer to any of them.
   bool checks_hashes_ = true;
+  std::optional<duration> query_grace_;
   std::multimap<log_index, answer_queries> held_;
   bool is_held_timer_set_ = false;
   struct {

@@ -195,6 +195,8 @@ public:
   /// Returns the exception's text if a query has thrown. That query is the first of `unanswered`.
   [[nodiscard]] const std::optional<std::string>& thrown() const { return thrown_; }
 
+  [[nodiscard]] instant deadline() const { return who_.deadline; }
+
   /// Answers the next portion; must not be done.
   [[nodiscard]] answered_portion<Who> advance(state_machine& machine) {
     answered_portion<Who> portion;

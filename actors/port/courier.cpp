@@ -22,8 +22,12 @@ public:
 
   caf::behavior make_behavior() override {
     monitor(peer_);
-    set_down_handler([this](const caf::down_msg&) { quit(caf::exit_reason::user_shutdown); });
-    set_default_handler(drop_stray_message); // A receiver may reply after its time.
+    set_down_handler([this](const caf::down_msg& m) {
+      if (m.source == peer_.address())
+        quit(caf::exit_reason::user_shutdown);
+    });
+    set_exit_handler([](caf::scheduled_actor*, caf::exit_msg&) {}); // A receiver may link to its sender.
+    set_default_handler(drop_stray_message);                        // A receiver may reply after its time.
     set_error_handler([](caf::scheduled_actor*, caf::error&) {});
     caf::anon_send(peer_, set_courier{caf::actor_cast<effects_listener>(this)});
     return {[this](const effects_due& m) {

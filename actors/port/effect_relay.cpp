@@ -32,6 +32,7 @@ public:
         quit(caf::exit_reason::user_shutdown);
     });
     set_default_handler(drop_stray_message); // Watchers know this actor as their sender.
+    set_exit_handler([](caf::scheduled_actor*, caf::exit_msg&) {});
     set_error_handler([](caf::scheduled_actor*, caf::error&) {});
     return {[this](const effect_receiver& m) { add_watcher(m); }};
   }

@@ -51,11 +51,12 @@ public:
       if (senders_ && senders_->knows(m.source.get()))
         note_exit(m);
     });
+    if (program.options) // It is a node's. A client that is linked to it must not end it.
+      set_exit_handler([](caf::scheduled_actor*, caf::exit_msg&) {});
     if (typed_ == nullptr)
       return;
+    // Strangers hold this handle, and must not fill the log.
     set_default_handler(caf::drop);
-    // Strangers hold this handle. Neither a client that is linked to it nor a stray error may end the node's port.
-    set_exit_handler([](caf::scheduled_actor*, caf::exit_msg&) {});
     set_error_handler([](caf::scheduled_actor*, caf::error&) {});
   }
 

@@ -110,7 +110,7 @@ struct port_program {
   std::optional<sender_id> host = {}; ///< The node and its start. Only with monitors.
   /// Empty unless the state machine is a replicated actor's. See `typed_machine::why_no_message`.
   std::function<std::optional<std::string>(std::string_view content)> why_no_message = {};
-  /// The peer's. With them, operations also end by their deadline while the state machine hangs.
+  /// Set for a node's own port. Its operations then also end by their deadline while the state machine hangs.
   std::optional<peer_options> options = {};
 };
 

@@ -38,6 +38,7 @@ public:
       : service_handle::base{config}, peer_{std::move(peer)}, options_{chosen} {}
 
   behavior_type make_behavior() override {
+    set_error_handler([](caf::error&) {}); // By default, a client that bounces a reply would end this actor.
     send(troupe::controls_of(peer_), troupe::subscribe_to_leadership{service_handle{this}});
     return {[this](kv::request& m) {
               auto reply = make_response_promise<std::string>();

@@ -194,6 +194,14 @@ TEST_CASE_FIXTURE(hosts<1>, "Make: a missing handler, or an error for a snapshot
   CHECK(end_with([](const installed_snapshot&) {}).c_str() == Contains("no handler for applied_command"));
   const auto refuse = [](const installed_snapshot&) -> caf::result<void> { return caf::sec::invalid_argument; };
   CHECK(end_with(refuse).c_str() == Contains("refused the snapshot of index 2"));
+
+  const auto gone = system.spawn([] {});
+  await_end(gone);
+  owners[0].reset();
+  open(0, caf::actor_cast<service_actor>(system.spawn([gone](caf::event_based_actor* self) -> caf::behavior {
+         return {[=](installed_snapshot& m) { return self->delegate(gone, std::move(m)); }};
+       })));
+  CHECK(reported_end(patience).c_str() == Contains("an actor that has ended"));
 }
 
 TEST_CASE_FIXTURE(hosts<1>, "Make: an offer of commands that wait behind the service is ignored") {
@@ -238,6 +246,7 @@ TEST_CASE_FIXTURE(hosts<1>, "Make: no stray message or bounced error ends an act
   for (const auto& each : actors) {
     test->send(each, caf::make_error(caf::sec::unexpected_message));
     test->send(each, 42);
+    test->send(each, caf::down_msg{test->address(), caf::exit_reason::unknown});
     test->request(each, patience, 42)
         .receive([] { FAIL("it has taken a stray request"); },
                  [](const caf::error& why) { CHECK(why == caf::sec::unexpected_message); });

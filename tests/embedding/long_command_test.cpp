@@ -80,10 +80,11 @@ TEST_CASE("While the state machine hangs, commands and reads end by their deadli
       answers.add(commands.front().content);
       return 1;
     }
-    void query(std::string_view content, answer_list& answers) override { answers.add(content); }
+    void query(std::string_view, answer_list& answers) override { answers.add(std::to_string(++queries)); }
     std::unique_ptr<state_view> save() override { return view_of({}); }
     void load(chunk_source&) override {}
 
+    int queries = 0;
     std::promise<void> has_begun;
     std::promise<void> may_end;
   };
@@ -109,8 +110,11 @@ TEST_CASE("While the state machine hangs, commands and reads end by their deadli
   CHECK(refusal_of(hanging) == refusal::uncertain);
   CHECK(refusal_of(behind) == refusal::uncertain);
   CHECK(refusal_of(read) == refusal::not_ready);
+  auto last = one.submit("last"); // Until this has ended, the read is overdue for the applier too.
+  CHECK(refusal_of(last) == refusal::uncertain);
   machine->may_end.set_value();
   CHECK(eventually([&] { return one.submit("later").get().answer == "later"; }));
+  CHECK(one.read("").get().answer == "1"); // The overdue read has not run.
 }
 
 TEST_CASE("With a thread of its own the state machine is not called where callbacks are") {

@@ -1,4 +1,4 @@
-// A watcher of effects in another actor system, whose connection breaks.
+// Watchers and receivers of effects that lose their connection, or end.
 #include "tests/library/nodes.hpp"
 #include "troupe/replicated.hpp"
 
@@ -78,6 +78,35 @@ TEST_CASE("A remote watcher that monitors its sender learns of a broken connecti
   CHECK((first == "missed 2" || first == "effect 2"));
   REQUIRE(call(3).engaged());
   CHECK(next() == "effect 3");
+}
+
+TEST_CASE("The end of a client that is linked to a node's port, courier or relay ends none of them") {
+  nodes_of<replicated<bell>> one{1};
+  auto& replica = one.start(0);
+  const auto link_to_sender = [](caf::event_based_actor* self) -> caf::behavior {
+    return {[](std::uint64_t, effects_missed) {},
+            [self](std::uint64_t, int) {
+              self->link_to(self->current_sender());
+              self->quit(caf::exit_reason::unknown);
+            }};
+  };
+  const std::vector linked{one.system.spawn(link_to_sender), one.system.spawn(link_to_sender)};
+  replica.deliver_effects(caf::actor_cast<effect_receiver_of<bell>>(linked[0]));
+  replica.watch_effects(caf::actor_cast<effect_watcher_of<bell>>(linked[1]));
+  auto call = caf::make_function_view(replica.actor());
+  for (const auto& each : linked)
+    CHECK(eventually([&] { return call(1) && each->getf(caf::abstract_actor::is_terminated_flag); }));
+  const caf::scoped_actor receiver{one.system};
+  replica.deliver_effects(caf::actor_cast<effect_receiver_of<bell>>(receiver));
+  replica.watch_effects(caf::actor_cast<effect_watcher_of<bell>>(one.test));
+  REQUIRE(call(2).engaged());
+  receiver->receive([](std::uint64_t, int) {}, caf::after(patience) >> [] { FAIL("the courier has ended"); });
+  one.test->receive([](std::uint64_t, effects_missed) {}, caf::after(patience) >> [] { FAIL("the relay has ended"); });
+
+  nodes_of plain{1};
+  auto& node = plain.start(0, std::make_shared<counter>());
+  caf::anon_send_exit(port_of(node), caf::exit_reason::unknown);
+  CHECK(node.submit("1").get().is_answered());
 }
 
 } // namespace troupe::library::remote_watcher_test
