@@ -44,7 +44,7 @@ struct submit {
 /// commands come in the same stream. The peer sends more only as the service catches up, so its mailbox stays bounded.
 ///
 /// A value or an error for a command means "handled", and the peer logs the error. An exception, a missing handler, or
-/// an error for a snapshot is a fatal failure of the peer.
+/// an error for a snapshot is a fatal failure of the peer. A service that replies later must finish commands in order.
 using service_actor = caf::typed_actor<caf::reacts_to<applied_command>, caf::reacts_to<installed_snapshot>>;
 
 /// Starts a peer, which sends nothing before this message. Peers need each other's handles, so pass here those that did
@@ -60,7 +60,7 @@ using peer_handle =
                        caf::reacts_to<stop_peer>>;
 
 /// A port gathers single operations into batches and returns their outcomes. Use CAF's `request`. A timeout is
-/// optional: the port always answers by the peer's `client_deadline`.
+/// optional: the port answers by about the peer's `client_deadline`. Only that of a bare peer waits for a slow `apply`.
 using port_actor = caf::typed_actor<caf::replies_to<carry_out>::with<outcome>, caf::replies_to<look_up>::with<outcome>>;
 
 /// Receives each change of a node's leader, role or members.

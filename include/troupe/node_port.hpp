@@ -31,6 +31,7 @@ using effect_watcher = effect_actor::extend<caf::reacts_to<std::uint64_t, effect
 /// Sends `watcher` each effect that this node's replica emits, in order, until either ends. Each is a request, and the
 /// next follows its reply or error. `effects_missed` comes first, after a loaded snapshot, and when over
 /// `options.effect_bytes` wait. A watcher delays nothing and acknowledges nothing: call `deliver_effects`, too.
+/// A broken connection ends a remote watch. A watcher learns of any end by monitoring the sender of its messages.
 /// Throws as `deliver_effects` does.
 void watch_effects(const node& node, const effect_watcher& watcher);
 

@@ -124,6 +124,7 @@ struct peer_options {
   /// Replicas compare state checksums once per this many entries (`state_machine::state_hash`); 0: never.
   std::uint64_t state_hash_entries = 10'000;
   /// After this time an unconfirmed read, or a forwarded request without an answer, ends with an error.
+  /// At a `node`, so does an operation that waits for the state machine, one minimum election timeout later.
   duration client_deadline = std::chrono::seconds{5};
   /// Seeds every random choice of the peer (election timeouts, vote rounds).
   std::uint64_t seed = 1;
