@@ -170,8 +170,10 @@ TEST_CASE_FIXTURE(hosts<1>,
     peers[peer_id{1}] = owners[0]->handle();
     for (const auto& each : expected)
       CHECK(next(0) == each);
-    for (const auto* command : {"error", "value", "error", is_replay ? "value" : "error"})
-      CHECK(expected.emplace_back(at(submit_to_leader(command), command)) == next(0));
+    for (const auto* command : {"error", "value", "error", is_replay ? "value" : "error"}) {
+      expected.push_back(at(submit_to_leader(command), command));
+      CHECK(next(0) == expected.back());
+    }
   }
   CHECK(reported_end({}).empty());
 }
