@@ -57,7 +57,9 @@ public:
               from_peer<evaluate_entries>()(m);
             },
             [this](state_built& m) { step(std::move(m)); },
-            [this](apply_due m) { step(m); },
+            [this](apply_due m) {
+              has_lost_message_ ? fail("the service has passed a message to an actor that has ended") : step(m);
+            },
             [this](view_released m) { step(m); },
             [this](held_due m) { step(m); },
             [this](ask_effects m) {
@@ -86,9 +88,7 @@ private:
     monitor(service_);
     set_default_handler(drop_stray_message);
     set_error_handler([this](const caf::error& why) {
-      if (current_sender() == ctrl())
-        fail("the service has passed a message to an actor that has ended");
-      else if (why == caf::sec::unexpected_message && current_sender() == service_)
+      if (why == caf::sec::unexpected_message && current_sender() == service_)
         fail("the service has no handler for applied_command");
       else
         log_service_error(why);
@@ -114,8 +114,10 @@ private:
 
   void note_error(const caf::error& why, std::optional<log_index> snapshot) {
     // A closed mailbox has handled nothing. If it is the service's own, the down handler ends this actor first.
-    if (!current_sender())
-      return delayed_send(untyped(applier_actor{this}), std::chrono::seconds{5}, caf::error{why});
+    if (!current_sender()) {
+      has_lost_message_ = true;
+      return delayed_send(this, std::chrono::seconds{5}, apply_due{}); // No other is due while the service works.
+    }
     if (why == caf::exit_reason::unhandled_exception)
       return fail(service_has_thrown);
     if (why == caf::sec::unexpected_message)
@@ -209,6 +211,7 @@ private:
   caf::typed_response_promise<effect_news> relay_;
   log_throttle logged_{std::chrono::seconds{1}};
   fatal_handler on_fatal_;
+  bool has_lost_message_ = false;
   bool has_failed_ = false;
 };
 

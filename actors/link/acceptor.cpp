@@ -440,7 +440,9 @@ private:
     if (!options_.is_founded)
       return turn_away(link, *words);
     link.has_said_hello = true;
-    carry_out(checks_.step(identity_checks::hello_heard{*words, true, link.socket->id()}));
+    const bool is_linked = std::ranges::any_of(
+        connections_, [&](const auto& each) { return each.second.peer == words->from && !each.second.leaving; });
+    carry_out(checks_.step(identity_checks::hello_heard{*words, true, link.socket->id(), is_linked}));
   }
 
   /// Says how far the cluster is with being founded, and perhaps why the caller has no part in it.

@@ -4,7 +4,11 @@ namespace troupe {
 
 void identity_checks::handle(const hello_heard& heard) {
   const auto& words = heard.words;
-  if (brings_newer_members(*me_, words))
+  // Clones may have changed their members. A node that has moved is believed once its former start is gone.
+  const auto recorded = known_.find(words.from);
+  const bool is_clone =
+      heard.is_linked && recorded != known_.end() && recorded->second && words.boot > recorded->second->boot;
+  if (!is_clone && brings_newer_members(*me_, words))
     handle(words.members);
   auto notice = heard.is_inbound ? judge_caller(*me_, known_, words) : judge(*me_, known_, words);
   if (const auto place = known_.find(words.from); place != known_.end()) {

@@ -17,6 +17,7 @@ public:
     hello words;
     bool is_inbound = false;
     std::uint64_t link = 0; ///< The inbound connection, or the dialer's attempt.
+    bool is_linked = false; ///< The recorded start of that member has an open connection to this node.
   };
   /// As output it is to be made durable. As event it is durable.
   struct record {

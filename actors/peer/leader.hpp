@@ -31,7 +31,6 @@ struct follower_progress {
 };
 
 /// Transfers of leadership are in leader_transfer.cpp, and changes of members in leader_members.cpp.
-/// Followers that were rolled back are in leader_rollback.cpp.
 /// `leader_log` holds scripts back, and `time_keeper` sets clocks.
 class leader {
 public:

@@ -40,9 +40,11 @@ std::optional<pending_output> pending_output_in(int socket) {
       || ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
     return std::nullopt;
   using std::chrono::milliseconds;
-  return pending_output{.silent_for = milliseconds{std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv)},
-                        .stalled_for = milliseconds{info.tcpi_last_data_sent},
-                        .owes_packet = info.tcpi_unacked > 0 || info.tcpi_probes >= 2};
+  const milliseconds silent_for{std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv)};
+  const milliseconds stalled_for{info.tcpi_last_data_sent};
+  // A full reader may drop what is in flight, and still reply to each of the ever rarer retransmissions.
+  const bool is_unanswered = info.tcpi_unacked > 0 && stalled_for < silent_for && stalled_for >= milliseconds{500};
+  return pending_output{silent_for, stalled_for, is_unanswered || info.tcpi_probes >= 2};
 }
 
 } // namespace troupe::resp
