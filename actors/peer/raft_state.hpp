@@ -113,7 +113,7 @@ struct raft_state {
   log_clock clock{self, options.times.election_timeout_max, options.wall_clock != nullptr};
   log_index applied;
   apply_backlog backlog;
-  /// The members whose rollback this peer has noticed as leader, and when. See leader_rollback.cpp.
+  /// The members whose rollback this peer has noticed as leader, and when. See `leader::note_rollback`.
   std::map<peer_id, instant> rolled_back;
   instant deferred_until = instant::min(); ///< See `defer_election`.
   peer_counters counters;

@@ -441,7 +441,8 @@ void diagnosis::check_log(const member_health& one) {
          node_name(id)
              + " was rolled back: it lacks entries that it has acknowledged, and counts for "
                "no quorum",
-         "the leader refills it once all other voters reply; if one cannot, replace the reverted member:",
+         "the leader refills it once all other voters reply; if one is lost, and the rest are a majority, replace the "
+         "reverted member:",
          remedy::replace_member});
   else if (one.report && !one.report->can_vote)
     problems_.push_back({"cannot_vote", id, node_name(id) + " cannot vote: its log was damaged",
