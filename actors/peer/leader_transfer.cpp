@@ -55,6 +55,11 @@ std::string leader::hand_over(peer_id wanted, std::optional<log_index> least_app
     return wanted == nobody
         ? "no other voting member could lead now: none answers, or their disks are full or damaged"
         : node_name(wanted) + " could not lead now: it does not answer, or its disk is full or damaged";
+  // Such a leader could not serve, and would only hand over again.
+  if (const auto found = followers_.find(wanted); found != followers_.end() && found->second.applied
+      && found->second.backlog.waited(peer_.now)
+          > std::max(10 * peer_.options.times.election_timeout_min, 2 * peer_.backlog.waited(peer_.now)))
+    return node_name(wanted) + " could not lead now: its state machine hangs, or is far behind";
   if (!transfer_) { // A second request gets no more time, because clients wait.
     transfer_ = transfer{wanted, peer_.now + peer_.options.times.election_timeout_max, least_applied};
     peer_.info("event=handing_over");

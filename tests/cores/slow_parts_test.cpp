@@ -251,6 +251,20 @@ TEST_CASE_FIXTURE(led_group, "An unnamed transfer does not go to a lagging follo
   }
 }
 
+TEST_CASE_FIXTURE(led_group, "A transfer to a follower whose applier hangs is refused") {
+  REQUIRE(peer.proposes("x").first);
+  peer.disk_catches_up();
+  replies(3, 2, 2);
+  peer.core().set_applied(log_index{2}, std::nullopt);
+  for (int i = 0; i < 70; ++i) {
+    replies(2, 2, 1);
+    replies(3, 2, 2);
+    peer.wait(100ms);
+  }
+  CHECK(peer.hears(hand_over{peer_id{2}}).why_not.ends_with("its state machine hangs, or is far behind"));
+  CHECK(peer.hears(hand_over{peer_id{3}}).why_not.empty());
+}
+
 // -- rollbacks -------------------------------------------------------------------------------------------------------
 
 TEST_CASE_FIXTURE(led_group, "A follower that was rolled back counts for nothing") {
