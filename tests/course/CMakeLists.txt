@@ -36,6 +36,7 @@ course_unit(course_tests main tests/support/main)
 
 course_unit(kv_test scripted stage/scripted/* actors/port/port actors/port/courier actors/port/remote_guard
             actors/port/request_batcher actors/port/typed_* actors/port/version_gate)
+course_unit(kv_test faults stage/scenario/fault stage/scenario/line_of_words)
 course_unit(kv_test recording stage/checkers/call_order stage/cluster/timeline_recorder stage/engine/log_listener
             stage/network/packet_network stage/report/diagram stage/report/reading stage/report/standing
             stage/report/story* stage/report/teller stage/report/transcript)
