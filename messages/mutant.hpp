@@ -17,7 +17,7 @@
 
 namespace troupe {
 
-/// Their names are those of the failures they show (docs/testing.md).
+/// Their names are those of the failures they show (docs/internals/testing.md).
 enum class mutant : std::uint8_t {
   none,
   canary,

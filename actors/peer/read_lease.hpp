@@ -12,8 +12,8 @@ namespace troupe {
 ///
 /// A lease is requested with a read round. It counts from the opening of that round, before any follower's promise.
 ///
-/// For example, the leader opens a round at 0 ms, and asks for 400 ms. A follower receives it at 30 ms, and refuses
-/// votes until 430 ms. The leader uses the lease only until 300 ms: the last quarter is the margin for clock drift.
+/// For example, the leader opens a round at 0 ms, and asks for 20 ms. A follower receives it at 2 ms, and refuses
+/// votes until 22 ms. The leader uses the lease only until 15 ms: the last quarter is the margin for clock drift.
 class read_lease {
 public:
   /// A `length` of zero turns leases off.

@@ -56,7 +56,7 @@ struct node_status {
   void set_health(std::shared_ptr<const health_records> records);
 };
 
-/// Returns the reply to TROUPE STATUS, in one line, with the diagnosis. docs/operations.md lists its fields.
+/// Returns the reply to TROUPE STATUS, in one line, with the diagnosis. docs/reference/fields.md lists its fields.
 /// `can_vote` and `age_ms` also appear under their released names, `has_say` and `leader_heard_ago_ms`.
 [[nodiscard]] std::string status_json(const node_status& status);
 

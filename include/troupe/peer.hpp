@@ -39,8 +39,8 @@ struct placements {
   [[nodiscard]] static placements workers() { return {}; }
   /// Everything on workers, no thread of its own: for a store that does not block.
   [[nodiscard]] static placements all_scheduled();
-  /// Peer, replicators and applier beside the links on the event loop; the disk on threads of its own. Measured: see
-  /// docs/performance.md.
+  /// Peer, replicators and applier beside the links on the event loop; the disk on threads of its own. A hop on the
+  /// loop wakes no thread: see docs/decisions/0005-what-runs-where.md.
   [[nodiscard]] static placements beside_links();
 };
 

@@ -4,7 +4,7 @@
 /// Each seed is one run of a cluster with your state machine and your workload's clients. It uses the same peers, logs,
 /// snapshots and recovery as a `node`. Network and disks are simulated, all in one thread. The first phase injects
 /// faults and checks safety. The second heals a connected quorum, which must elect, serve and agree in time. Link to
-/// `troupe::stage`; docs/simulator.md has an example.
+/// `troupe::stage`; docs/develop/simulator.md has an example.
 #pragma once
 
 #include "troupe/types.hpp"

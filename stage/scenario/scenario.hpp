@@ -1,6 +1,6 @@
 /// \file
-/// Stories written by hand, a line each (docs/simulator.md): what a cluster is, what befalls it and when, and what is
-/// expected of it.
+/// Stories written by hand, a line each (docs/reference/scenarios.md): what a cluster is, what befalls it and when, and
+/// what is expected of it.
 #pragma once
 
 #include "stage/cluster/world.hpp"

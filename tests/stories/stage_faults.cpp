@@ -90,7 +90,7 @@ TEST_CASE("A plan has only the kinds that were asked for, and none is no fault a
   CHECK(draw_plan(chance, 3, 60s, 0, all_kinds()).empty());
 }
 
-TEST_CASE("Lines of every kind are read as docs/simulator.md has them") {
+TEST_CASE("Lines of every kind are read as docs/reference/scenarios.md has them") {
   std::set<fault_kind> met;
   for (const auto* line :
        {"at 1.25s crash 2 after 17 for 800ms", "at 1.5s kill 2 for 800ms", "at 2s pause 3 for 1s",
