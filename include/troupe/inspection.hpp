@@ -17,6 +17,7 @@
 #include <bit>
 #include <chrono>
 #include <cmath>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <ranges>
@@ -35,6 +36,27 @@ template <class T, template <class...> class Template>
 inline constexpr bool is_instance = false;
 template <template <class...> class Template, class... Ts>
 inline constexpr bool is_instance<Template<Ts...>, Template> = true;
+
+/// Whether `T` is a vector whose elements are saved as the bytes that they are.
+template <class T>
+inline constexpr bool is_byte_vector = false;
+template <class T, class Allocator>
+inline constexpr bool is_byte_vector<std::vector<T, Allocator>> = sizeof(T) == 1
+    && ((std::is_integral_v<T> && !std::is_same_v<T, bool>) || std::is_same_v<T, std::byte>);
+
+/// Cuts `bytes` at `ends`, and appends the parts in the order of strings.
+inline void append_sorted(std::string_view bytes, const std::vector<std::size_t>& ends, std::string& out) {
+  std::vector<std::string_view> parts;
+  parts.reserve(ends.size());
+  for (std::size_t begin = 0; const auto end : ends) {
+    parts.push_back(bytes.substr(begin, end - begin));
+    begin = end;
+  }
+  std::ranges::sort(parts);
+  out.reserve(out.size() + bytes.size());
+  for (const auto each : parts)
+    out.append(each);
+}
 
 /// Gives a variant an empty value of the alternative `which`. Returns whether it has that alternative.
 template <class T, std::size_t... Is>
@@ -212,7 +234,13 @@ private:
   template <class T>
   void container(T& x) {
     const auto count = size(x.size());
-    if constexpr (!Saves) {
+    if constexpr (is_byte_vector<T> && Saves) {
+      out_->append(reinterpret_cast<const char*>(x.data()), count);
+    } else if constexpr (is_byte_vector<T>) {
+      const auto bytes = take(count);
+      x.resize(count);
+      std::ranges::copy(bytes, reinterpret_cast<char*>(x.data()));
+    } else if constexpr (!Saves) {
       x.clear();
       for (std::size_t i = 0; i < count; ++i) {
         auto each = new_element<T>();
@@ -221,13 +249,14 @@ private:
       }
     } else if constexpr (requires { typename T::hasher; }) {
       // The order of a hash table depends on its history, and equal states must have equal bytes.
-      std::vector<std::string> sorted;
-      sorted.reserve(count);
-      for (const auto& each : x)
-        inspector{sorted.emplace_back()}.value(each);
-      std::ranges::sort(sorted);
-      for (const auto& each : sorted)
-        out_->append(each);
+      std::string unsorted;
+      std::vector<std::size_t> ends;
+      ends.reserve(count);
+      for (const auto& each : x) {
+        inspector{unsorted}.value(each);
+        ends.push_back(unsorted.size());
+      }
+      append_sorted(unsorted, ends, *out_);
     } else {
       for (const typename T::value_type& each : std::as_const(x))
         value(each);

@@ -6,8 +6,10 @@
 #include <caf/variant.hpp>
 #include <doctest/doctest.h>
 
+#include <deque>
 #include <map>
 #include <unordered_map>
+#include <unordered_set>
 
 namespace troupe::library::inspection_test {
 
@@ -57,6 +59,26 @@ TEST_CASE("The bytes of values never change") {
   std::string message;
   tags<tag<"at", point>>::save(point{1, ""}, message);
   CHECK(message == "\2at\1\0\0"s);
+}
+
+TEST_CASE("A vector of bytes has the encoding of any other container") {
+  const std::vector<std::uint8_t> all{0, 1, 0x80, 0xff};
+  CHECK(bytes_of(all) == bytes_of(std::deque<std::uint8_t>{all.begin(), all.end()}));
+  CHECK(bytes_of(std::vector{std::byte{0xfe}}) == "\1\xfe");
+  CHECK(survives(std::tuple{all, std::vector<signed char>{-1}, std::vector<char>{}, std::vector{std::byte{7}}}));
+  CHECK_THROWS_WITH(static_cast<void>(load_value<std::vector<char>>("\xff\xff\xff\xff\x7f"
+                                                                    "ab")),
+                    "bytes are missing");
+}
+
+TEST_CASE("The elements of a hashed container are sorted by their unsigned bytes") {
+  const std::unordered_map<std::string, std::unordered_set<char>> nested{
+      {"ab", {'\x80', 'z'}}, {"\xff", {}}, {"c", {}}};
+  CHECK(bytes_of(nested)
+        == "\3"
+           "\1c\0"
+           "\1\xff\0"
+           "\2ab\2z\x80"s);
 }
 
 TEST_CASE("Every kind of value comes back as it was") {
