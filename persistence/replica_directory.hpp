@@ -3,7 +3,7 @@
 ///
 ///     DIR/groups/list    which replicas there are; replaced as a whole
 ///     DIR/groups/ID/     one replica, laid out as DIR/log/
-///     DIR/groups.space    zeros, removed to make space for a shorter list
+///     DIR/groups.room     zeros, removed to make space for a shorter list
 ///
 /// `list` holds varints (messages/numbers.hpp), and then the CRC-32C of them all as a u32:
 ///
