@@ -54,6 +54,7 @@ struct applied {
   /// By `state_machine::measure_state`. Only in a report without entries, which follows a visit.
   std::optional<std::uint64_t> state_bytes = {};
   std::optional<session_answers> answers = {}; ///< The last ones of these entries, which need no message of their own.
+  duration hashing_took{};                     ///< The part of `took` that `state_machine::state_hash` took.
 };
 
 /// An actor, as a core holds it. Only actors look inside (actors/answering.hpp).

@@ -25,6 +25,13 @@ answer_list answer_with(log_index index) {
   return one;
 }
 
+/// A service may keep a command for long, and would so keep the whole batch. The copy takes one allocation.
+shared_bytes copy_of(std::string_view bytes) {
+  const auto owner = std::make_shared_for_overwrite<char[]>(bytes.size() + 1); // NOLINT(*-avoid-c-arrays)
+  *std::ranges::copy(bytes, owner.get()).out = '\0'; // Services may rely on it, as on that of a string.
+  return {owner, {owner.get(), bytes.size()}};
+}
+
 } // namespace
 
 /// The state machine of a peer that has a service. It collects the messages for that service, and answers nothing.
@@ -34,7 +41,7 @@ public:
 
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
     for (const auto& each : commands) {
-      gathered.emplace_back(applied_command{self, each.index, each.term, shared_bytes{std::string{each.content}}});
+      gathered.emplace_back(applied_command{self, each.index, each.term, copy_of(each.content)});
       answers.add({});
     }
     return commands.size();
@@ -78,9 +85,13 @@ void applier_core::handle(work_on) try {
 void applier_core::note_end(applier_output& out, instant now) {
   if (std::exchange(was_applying_, false))
     applying_ += now - now_;
+  if (std::exchange(was_hashing_, false))
+    hashing_ += now - now_;
   for (auto& each : out.to_peer)
-    if (auto* report = std::get_if<applied>(&each))
+    if (auto* report = std::get_if<applied>(&each)) {
       report->took = std::exchange(applying_, {});
+      report->hashing_took = std::exchange(hashing_, {});
+    }
 }
 
 void applier_core::fail(std::string why) {
@@ -105,6 +116,10 @@ void applier_core::answer(answered_portion<awaiting> portion, bool is_of_replica
 // A service gets more entries only when it has handled the last ones. That bounds its mailbox.
 void applier_core::advance(entries& batch) {
   was_applying_ = true;
+  if (hash_entry_) { // It has a step of its own, so that `note_end` times nothing else.
+    was_hashing_ = true;
+    return compare_hashes(*std::exchange(hash_entry_, std::nullopt));
+  }
   if (!keeps_fork_)
     speculative_.reset();
   if (applied_ < resumed())
@@ -114,7 +129,7 @@ void applier_core::advance(entries& batch) {
     const auto place = batch.take_place();
     place ? execute(*place) : apply_commands(batch);
   }
-  if (batch.is_done() && out_.failure.empty()) {
+  if (batch.is_done() && !hash_entry_ && out_.failure.empty()) {
     pass_time(batch);
     finish_front();
   }
@@ -195,7 +210,7 @@ void applier_core::execute(const entry_view& entry) {
   else if (entry.kind == entry_kind::no_op)
     acknowledge_effects(entry);
   else if (entry.kind == entry_kind::state_hash)
-    compare_hashes(entry);
+    hash_entry_ = entry;
   else if (entry.kind == entry_kind::level)
     raise_level(entry);
   else if (entry.kind == entry_kind::time_offset)

@@ -58,7 +58,7 @@ public:
     return std::exchange(out_, {});
   }
 
-  /// Notes that the last `work_on`, which returned `out`, has ended at `now`. Sets `applied::took` in `out`.
+  /// Notes that the last `work_on`, which returned `out`, has ended at `now`. Sets the times in its `applied`.
   void note_end(applier_output& out, instant now);
 
   /// Returns whether `work_on` is due.
@@ -170,6 +170,9 @@ private:
   duration applying_{};             ///< Spent on entries since the last `applied`.
   std::deque<hashed_place> hashes_; ///< The newest few hashes. The leader's entry may refer to any of them.
   bool checks_hashes_ = true;
+  std::optional<entry_view> hash_entry_; ///< Of the entries at the front of `work_`. The next `work_on` executes it.
+  bool was_hashing_ = false;             ///< The last `work_on` has done that.
+  duration hashing_{};                   ///< Spent on that since the last `applied`.
   std::optional<duration> query_grace_;
   std::multimap<log_index, answer_queries> held_;
   bool is_held_timer_set_ = false;

@@ -35,6 +35,13 @@ public:
     return marks_.empty() ? duration::zero() : std::max(now - marks_.front().at, duration::zero());
   }
 
+  /// Returns the last entry that was committed within `span` of the oldest unapplied one, or else `commit`.
+  [[nodiscard]] log_index end_of_oldest(duration span, log_index commit) const {
+    const auto later =
+        std::ranges::find_if(marks_, [&](const mark& each) { return each.at - marks_.front().at > span; });
+    return later == marks_.end() ? commit : std::prev(later)->index;
+  }
+
 private:
   /// The entries after the previous mark, up to `index`, were committed at about `at`.
   struct mark {

@@ -9,8 +9,13 @@ void apply_feed::feed() {
   constexpr std::size_t bytes_at_once = std::size_t{1} << 20;
   const auto& state = peer_.state;
   const auto most_bytes = state.options.limits.apply_backlog_bytes;
-  while (fed_ < state.commit && backlog_bytes_ < most_bytes && !own_read_) {
-    const auto end = std::min(state.commit, fed_.next() + most_bytes / operation_cost_bytes);
+  // A service takes one portion at a time. So what commits while it works becomes one portion.
+  // Only whole portions count as applied. To keep the backlog's age true, each spans a short time of commits.
+  const auto has_room = [&] { return peer_.machine ? backlog_bytes_ < most_bytes : backlog_.empty(); };
+  while (fed_ < state.commit && has_room() && !own_read_) {
+    auto end = std::min(state.commit, fed_.next() + most_bytes / operation_cost_bytes);
+    if (!peer_.machine)
+      end = std::clamp(state.backlog.end_of_oldest(state.options.times.election_timeout_min, end), fed_.next(), end);
     if (log_.in_window(fed_.next())) {
       apply(log_.entries(fed_.next(), end, bytes_at_once));
     } else {

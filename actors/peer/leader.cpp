@@ -36,15 +36,28 @@ void leader::end(refusal why) {
 
 // -- commands and reads ----------------------------------------------------------------------------------------------
 
-std::optional<refusal> leader::propose(entry_block block, bool has_requests) {
-  if (proposed_bytes(block) > peer_.options.limits.proposal_bytes)
+std::optional<refusal> leader::why_not_accept(block_size size) {
+  if (size.proposed > peer_.options.limits.proposal_bytes)
     return refusal::too_large;
-  if ((!log_.can_accept(block) && !TROUPE_MUTANT(unbounded_uncommitted)) || !has_disk_space_at_quorum())
+  if ((!log_.can_accept(size.memory) && !TROUPE_MUTANT(unbounded_uncommitted)) || !has_disk_space_at_quorum())
     return refusal::busy;
   if (!keep_time())
     return refusal::no_leader;
-  log_.append(std::move(block), has_requests);
   return std::nullopt;
+}
+
+std::optional<refusal> leader::propose(entry_block block, bool has_requests) {
+  const auto why = why_not_accept(block_size::of(block));
+  if (!why)
+    log_.append(std::move(block), has_requests);
+  return why;
+}
+
+std::optional<refusal> leader::gather(std::string_view command) {
+  const auto why = why_not_accept(block_size::of(command));
+  if (!why)
+    log_.gather(command);
+  return why;
 }
 
 void leader::handle(const raft_event::evaluated& event) {

@@ -41,6 +41,8 @@ public:
   void end(refusal why);
 
   [[nodiscard]] std::optional<refusal> propose(entry_block block, bool has_requests = false);
+  [[nodiscard]] std::optional<refusal> gather(std::string_view command);
+  void append_gathered() { log_.append_gathered(); }
   void handle(const raft_event::evaluated& event);
   [[nodiscard]] std::optional<refusal> read(const raft_event::read& request);
   void flush(instant lease_time);
@@ -70,7 +72,7 @@ public:
   [[nodiscard]] bool is_current(peer_id id, term_number term, std::uint32_t incarnation) const;
   [[nodiscard]] const leader_log& log() const { return log_; }
   [[nodiscard]] bool wants_flush() const {
-    return !peer_.disk.unwritten().empty() || reads_.has_fresh() || !pair_reads_.empty();
+    return log_.has_gathered() || !peer_.disk.unwritten().empty() || reads_.has_fresh() || !pair_reads_.empty();
   }
   /// Returns whether the leader is giving up its role. It accepts no new commands then.
   [[nodiscard]] bool is_handing_over() const { return transfer_ || !peer_.members().is_voter(peer_.self); }
@@ -87,6 +89,7 @@ public:
   [[nodiscard]] bool has_disk_space_at_quorum() const;
 
 private:
+  [[nodiscard]] std::optional<refusal> why_not_accept(block_size size);
   struct transfer {
     peer_id wanted; ///< `nobody`: whoever can.
     instant until;  ///< The leader gives up then, because nobody is served meanwhile.

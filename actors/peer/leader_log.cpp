@@ -17,12 +17,30 @@ bool only_acknowledges_effects(const entry_block& block) {
 } // namespace
 
 void leader_log::append(entry_block block, bool has_requests) {
+  append_gathered();
   if (has_requests || (!held_.empty() && !TROUPE_MUTANT(proposal_overtakes_evaluation)))
     held_.push(std::move(block), has_requests, peer_.now);
   else if (only_acknowledges_effects(block))
     append_at(std::move(block), peer_.log.last_time());
   else
     append_at(std::move(block), present());
+}
+
+// A block is stamped, written and sent as a whole. So it stays small, and a larger command goes alone.
+void leader_log::gather(std::string_view command) {
+  constexpr std::size_t most_bytes = std::size_t{16} << 10;
+  const auto size = block_size::of(command);
+  if (!held_.empty() || size.proposed > most_bytes)
+    return append(single_entry(entry_kind::command, command));
+  if (gathered_.size_bytes() + size.proposed > most_bytes)
+    append_gathered();
+  gathered_.add(entry_kind::command, command);
+  count_uncommitted(last_accepted(), size.memory);
+}
+
+void leader_log::append_gathered() {
+  if (has_gathered())
+    stamp(gathered_.take(), present());
 }
 
 bool leader_log::append_configuration(const membership& next) {
@@ -48,10 +66,18 @@ bool leader_log::append_evaluated(const raft_event::evaluated& event) {
 
 void leader_log::append_at(entry_block block, std::int64_t time) {
   holds_configuration_ = holds_configuration_ && first_entry(block).kind != entry_kind::configuration;
-  const auto batch = entry_batch::stamp(std::move(block), peer_.term(), peer_.log.last_index().next(), time);
-  uncommitted_bytes_ += uncommitted_.emplace_back(batch.last(), memory_bytes(batch)).second;
-  peer_.append(batch);
+  count_uncommitted(peer_.log.last_index() + block.count, memory_bytes(block));
+  stamp(std::move(block), time);
+}
+
+void leader_log::stamp(entry_block block, std::int64_t time) {
+  peer_.append(entry_batch::stamp(std::move(block), peer_.term(), peer_.log.last_index().next(), time));
   appended_at_ = peer_.now;
+}
+
+void leader_log::count_uncommitted(log_index last, std::size_t bytes) {
+  uncommitted_.emplace_back(last, bytes);
+  uncommitted_bytes_ += bytes;
 }
 
 void leader_log::forget_committed() {
@@ -60,9 +86,9 @@ void leader_log::forget_committed() {
 }
 
 // A block that is alone always fits.
-bool leader_log::fits(std::size_t held_bytes, const entry_block& block) const {
+bool leader_log::fits(std::size_t held_bytes, std::size_t new_bytes) const {
   const auto open_bytes = uncommitted_bytes_ + held_bytes;
-  return open_bytes == 0 || open_bytes + memory_bytes(block) <= peer_.options.limits.uncommitted_bytes;
+  return open_bytes == 0 || open_bytes + new_bytes <= peer_.options.limits.uncommitted_bytes;
 }
 
 } // namespace troupe

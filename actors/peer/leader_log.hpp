@@ -17,6 +17,9 @@ public:
   explicit leader_log(raft_state& peer) : peer_{peer} {}
 
   void append(entry_block block, bool has_requests = false);
+  /// Accepts one command. It shares a block with its neighbours, until `append_gathered` or `append` is called.
+  void gather(std::string_view command);
+  void append_gathered();
   /// Returns whether the configuration has entered the log. Otherwise it is held.
   [[nodiscard]] bool append_configuration(const membership& next);
   /// Replaces the first held entries, and releases the blocks after them.
@@ -26,25 +29,29 @@ public:
   void forget_committed();
 
   /// Returns whether a new block fits the bound of uncommitted bytes. Held blocks count.
-  [[nodiscard]] bool can_accept(const entry_block& block) const { return fits(held_.bytes(), block); }
+  [[nodiscard]] bool can_accept(std::size_t memory_bytes) const { return fits(held_.bytes(), memory_bytes); }
   /// Returns whether a held block may enter the log now. Effects can be larger than the requests that were accepted.
-  [[nodiscard]] bool has_room_for(const entry_block& block) const { return fits(0, block); }
+  [[nodiscard]] bool has_room_for(const entry_block& block) const { return fits(0, memory_bytes(block)); }
+  [[nodiscard]] bool has_gathered() const { return gathered_.count() > 0; }
   [[nodiscard]] const held_blocks& held() const { return held_; }
   /// Returns whether a change of members is among the held blocks. It counts only once it is in the log.
   [[nodiscard]] bool holds_configuration() const { return holds_configuration_; }
-  /// Returns the index of the last entry that was accepted, in the log or held back.
-  [[nodiscard]] log_index last_accepted() const { return peer_.log.last_index() + held_.count(); }
+  /// Returns the index of the last entry that was accepted, in the log, gathered or held back.
+  [[nodiscard]] log_index last_accepted() const { return peer_.log.last_index() + gathered_.count() + held_.count(); }
   /// Returns when the last entry entered the log.
   [[nodiscard]] instant appended_at() const { return appended_at_; }
 
 private:
-  [[nodiscard]] bool fits(std::size_t held_bytes, const entry_block& block) const;
+  [[nodiscard]] bool fits(std::size_t held_bytes, std::size_t new_bytes) const;
   [[nodiscard]] std::int64_t present() const { return peer_.clock.stamp(peer_.log.last_time(), peer_.now); }
   void append_at(entry_block block, std::int64_t time);
+  void stamp(entry_block block, std::int64_t time);
+  void count_uncommitted(log_index last, std::size_t bytes);
 
   raft_state& peer_;
-  std::deque<std::pair<log_index, std::size_t>> uncommitted_; ///< The last index and the bytes of each such batch.
+  std::deque<std::pair<log_index, std::size_t>> uncommitted_; ///< The last index and the bytes of each proposal.
   std::size_t uncommitted_bytes_ = 0;
+  entry_block_builder gathered_; ///< Empty while blocks are held.
   held_blocks held_;
   bool holds_configuration_ = false;
   instant appended_at_ = peer_.now;

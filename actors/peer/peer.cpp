@@ -32,7 +32,8 @@ public:
   behavior_type make_behavior() override {
     introduce(std::exchange(parts_.others, {}));
     // CAF tries the handlers in this order, so those of every write and read stand first.
-    return {frequent(on<append_entries>()),
+    return {[this](start& m) { return step(m).started; },
+            frequent(on<append_entries>()),
             frequent(on<persisted>()), //
             frequent([this](submit& m) {
               step(client_batch{{address_of(m.from), m.number}, m.what, std::move(m.block), m.reads});
@@ -75,9 +76,10 @@ public:
             on<raft_event::time_out>(),
             on<founding_news>(),
             on<kill_evaluation>(),
-            [this](start& m) { return step(m).started; },
             [this](hand_over m) { return step(m).why_not; },
             [this](ask_state) {
+if (core_->its_raft().has_gathered()) // The state includes the starts that were answered.
+  end_turn();
 auto state = core_->describe(clock().now());
 state.events = events_.all();
 return state; },

@@ -11,7 +11,7 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
     : raft_{parts.self, parts.group, parts.members, parts.recovered, parts.options}, peer_{raft_, state_, now},
       session_{peer_, requests_, parts.session}, snapshots_{peer_, parts.recovered, parts.has_state_views,
                                                             parts.snapshots_shorten_replay},
-      is_state_hashed_{parts.is_state_hashed}, levels_{parts.self, parts.levels},
+      hashes_{parts.options, parts.is_state_hashed}, levels_{parts.self, parts.levels},
       session_start_{session_.exists() ? parts.levels.own.promised : 1, parts.recovered,
                      parts.options.times.election_timeout_max} {
   if (session_start_.present() == session_start::phase::unknown)
@@ -113,6 +113,8 @@ void peer_core::handle(const deadline_due& timer) {
   snapshots_.look();
   if (snapshots_.take_due_no_op() && raft_.is_leader() && !peer_.has_too_many_effects)
     run_raft(raft_event::propose{single_entry(entry_kind::no_op)});
+  if (hashes_.is_postponed())
+    propose_due_hash();
   ask_for_changes();
   tick_levels();
   for (auto& line : clock_warnings_.step(state_, peer_.now))
@@ -354,7 +356,6 @@ void peer_core::pass_on(const level_agreement::output& out) {
 
 // -- the state machine and its snapshots -----------------------------------------------------------------------------
 
-// The leader regularly makes all replicas hash their state. The entry also carries the leader's previous hash.
 void peer_core::handle(applied report) {
   if (report.answers)
     session_.handle(std::move(*report.answers));
@@ -365,14 +366,17 @@ void peer_core::handle(applied report) {
   snapshots_.handle(report);
   if (!covers(levels().both(), report.level) || !levels_.is_settled())
     run_levels(level_event::applied{report.level});
-  if (report.hashed && report.hashed->index > hashed_.index)
-    hashed_ = *report.hashed;
-  const auto every = state_.options.state_hash_entries;
-  // At the bound of effects the entry waits, because it would fire timers.
-  if (is_state_hashed_ && every > 0 && raft_.is_leader() && report.up_to >= hash_due_ && !peer_.has_too_many_effects) {
-    hash_due_ = report.up_to + every;
-    run_raft(raft_event::propose{single_entry(entry_kind::state_hash, encode(hashed_))});
-  }
+  hashes_.handle(report, peer_.now);
+  propose_due_hash();
+}
+
+// At the bound of effects the entry waits, because it would fire timers.
+void peer_core::propose_due_hash() {
+  if (!raft_.is_leader() || peer_.has_too_many_effects || !hashes_.is_due(state_.term(), peer_.now))
+    return;
+  const auto out = run_raft(raft_event::propose{single_entry(entry_kind::state_hash, encode(hashes_.newest()))});
+  hashes_.note_proposal(out.refused ? std::nullopt
+                                    : std::optional{log_position{state_.term(), requests_.last_accepted()}});
 }
 
 // Any node may have operations waiting in a data group, so all nodes get the reports.

@@ -7,6 +7,7 @@
 #include "actors/peer/apply_feed.hpp"
 #include "actors/peer/clock_warnings.hpp"
 #include "actors/peer/evaluations.hpp"
+#include "actors/peer/hash_schedule.hpp"
 #include "actors/peer/latency_meter.hpp"
 #include "actors/peer/snapshot_schedule.hpp"
 #include "actors/requests/session_start.hpp"
@@ -128,6 +129,7 @@ private:
   void handle(const fetch_entries& request) { feed_.handle(request); }
   void handle(const log_read& read) { feed_.handle(read); }
   void handle(applied report);
+  void propose_due_hash();
   void handle(evaluation_begun event) { evaluations_.handle(event); }
   void handle(entries_evaluated&& result) { evaluations_.handle(std::move(result)); }
   void watch_applier(duration late);
@@ -184,9 +186,7 @@ private:
   std::map<peer_id, actor_address> others_;
   std::map<peer_id, std::pair<term_number, std::uint32_t>> replicators_; ///< Each one's term and incarnation.
 
-  bool is_state_hashed_;
-  hashed_place hashed_; ///< The newest hash of this peer's state.
-  log_index hash_due_;  ///< Where the leader requests the next hash.
+  hash_schedule hashes_;
 
   pending_changes changes_;
   /// An asker's forwards have this number plus its count.

@@ -334,6 +334,10 @@ void raft::handle_always(const raft_event::propose& event) {
   peer_.out.refused = serves() ? leading()->propose(event.block, event.has_requests) : why_not_served();
 }
 
+void raft::handle_always(raft_event::gather event) {
+  peer_.out.refused = serves() ? leading()->gather(event.command) : why_not_served();
+}
+
 void raft::handle_always(const raft_event::read& event) {
   peer_.out.refused = serves() ? leading()->read(event) : why_not_served();
 }

@@ -24,6 +24,8 @@ public:
   template <class Event>
   [[nodiscard]] raft_output step(const Event& event, instant now) {
     peer_.now = now;
+    if (!std::is_same_v<Event, raft_event::gather> && has_gathered())
+      leading()->append_gathered();
     if constexpr (requires { handle_always(event); })
       handle_always(event);
     else if (phase_ == phase::active)
@@ -55,6 +57,8 @@ public:
   [[nodiscard]] bool has_begun() const { return phase_ != phase::made; }
   [[nodiscard]] bool is_stopped() const { return phase_ == phase::stopped; }
   [[nodiscard]] bool is_handing_over() const { return is_leader() && leadership()->is_handing_over(); }
+  /// Returns whether accepted commands are not in the log yet. See `raft_event::gather`.
+  [[nodiscard]] bool has_gathered() const { return is_leader() && leadership()->log().has_gathered(); }
   /// Returns whether a request of that follower, term and incarnation comes from a present replicator.
   [[nodiscard]] bool is_current(const auto& request) const {
     return is_leader() && leadership()->is_current(request.follower, request.term, request.incarnation);
@@ -106,6 +110,7 @@ private:
   void handle_always(const disk_room& report);
   void handle_always(raft_event::stop);
   void handle_always(const raft_event::propose& event);
+  void handle_always(raft_event::gather event);
   void handle_always(const raft_event::read& event);
   void handle_always(const hand_over& request);
   void handle_always(const change_request& request);

@@ -25,6 +25,11 @@ struct propose {
   entry_block block;
   bool has_requests = false; ///< The leader holds it back, with all later blocks, until `evaluated` replaces it.
 };
+/// Proposes one command, and counts it like a block of its own. Consecutive commands share a block, which enters the
+/// log before any other event is handled.
+struct gather {
+  std::string_view command;
+};
 /// Replaces the first entries of the first held block, and appends them with this log time.
 struct evaluated {
   entry_block block;
@@ -114,7 +119,7 @@ struct raft_output {
   std::vector<failed_read> failed_reads;
   std::vector<fact> facts;
 
-  std::optional<refusal> refused;    ///< Of `propose`, `check_time` and `read`.
+  std::optional<refusal> refused;    ///< Of `propose`, `gather`, `check_time` and `read`.
   bool is_for_replicator = false;    ///< Of a follower's reply: it answers a present replicator.
   std::string why_not;               ///< Of `hand_over`.
   std::optional<change_step> change; ///< Of a `change_request`.

@@ -64,7 +64,10 @@ void client_requests::handle(keep_operations asked) {
 }
 
 start_reply client_requests::handle(const start& request) {
-  const auto why = propose(single_entry(entry_kind::command, request.command.view()));
+  const auto command = request.command.view();
+  const auto why = peer_.machine && peer_.machine->needs_evaluation(command)
+      ? propose(single_entry(entry_kind::command, command))
+      : propose(raft_event::gather{command}, block_size::of(command), /*is_numbered=*/false);
   return {why ? log_index{} : last_accepted(), peer_.state.term(), !why, why};
 }
 
@@ -107,20 +110,24 @@ bool client_requests::has_just_met_full_disk() {
   return peer_.now < *met_full_disk_at_ + reports_take;
 }
 
-// That this peer does not lead, or that the block never fits, is said rather than "busy".
 std::optional<refusal> client_requests::propose(const entry_block& block) {
+  const bool has_requests = peer_.core.is_leader() && peer_.machine && holds_requests(*peer_.machine, block);
+  return propose(raft_event::propose{block, has_requests}, block_size::of(block), has_header(block));
+}
+
+// That this peer does not lead, or that the block never fits, is said rather than "busy".
+template <class Event>
+std::optional<refusal> client_requests::propose(const Event& event, block_size size, bool is_numbered) {
   const auto& limits = options_.limits;
-  const auto bytes = memory_bytes(block);
-  if (has_just_met_full_disk() && (peer_.are_commands_resent || has_header(block)))
+  if (has_just_met_full_disk() && (peer_.are_commands_resent || is_numbered))
     return refusal::no_leader;
-  if (peer_.core.is_leader() && proposed_bytes(block) <= limits.proposal_bytes
+  if (peer_.core.is_leader() && size.proposed <= limits.proposal_bytes
       && (peer_.has_too_many_effects
-          || !unapplied_.has_room(bytes, limits.uncommitted_bytes + limits.apply_backlog_bytes)))
+          || !unapplied_.has_room(size.memory, limits.uncommitted_bytes + limits.apply_backlog_bytes)))
     return refusal::busy;
-  const bool has_requests = peer_.machine && holds_requests(*peer_.machine, block);
-  const auto why = peer_.core.step(raft_event::propose{block, has_requests}, peer_.now).refused;
+  const auto why = peer_.core.step(event, peer_.now).refused;
   if (!why)
-    unapplied_.accept(last_accepted(), bytes);
+    unapplied_.accept(last_accepted(), size.memory);
   return why;
 }
 

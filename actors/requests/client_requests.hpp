@@ -70,6 +70,8 @@ public:
 private:
   void refuse(const awaiting& who, refusal why) { peer_.emit(client_reply{who, why}); }
   void refuse(const std::vector<awaiting>& all, refusal why);
+  template <class Event>
+  [[nodiscard]] std::optional<refusal> propose(const Event& event, block_size size, bool is_numbered);
   [[nodiscard]] std::optional<refusal> take_as_leader(client_batch batch);
   [[nodiscard]] bool has_just_met_full_disk();
   [[nodiscard]] client_batch take_read(std::uint64_t ticket);

@@ -42,7 +42,7 @@ struct timing {
 /// Bounds of one peer. What exceeds one is refused at once, with an error of its own.
 ///
 /// `uncommitted_bytes`, `log_window_bytes` and `apply_backlog_bytes` bound memory. So each batch of entries counts
-/// `operation_cost_bytes` more than its encoding. In the applier's backlog, each entry does.
+/// `operation_cost_bytes` more than its encoding. So does each `start`, and each entry in the applier's backlog.
 struct bounds {
   /// Entries a leader has accepted and not yet committed.
   std::size_t uncommitted_bytes = std::size_t{64} << 20;
@@ -122,6 +122,7 @@ struct peer_options {
   bool term_start_no_op = true;
   snapshot_policy snapshots;
   /// Replicas compare state checksums once per this many entries (`state_machine::state_hash`); 0: never.
+  /// See also `postpones_state_hashes`.
   std::uint64_t state_hash_entries = 10'000;
   /// After this time an unconfirmed read, or a forwarded request without an answer, ends with an error.
   /// At a `node`, so does an operation that waits for the state machine, one minimum election timeout later.
@@ -147,6 +148,9 @@ struct peer_options {
   bool has_long_evaluations = false;
   /// A longer result goes through the log in pieces of this size, if it may: see `evaluation::may_split`.
   std::size_t evaluation_piece_bytes = std::size_t{1} << 20;
+  /// At the default `state_hash_entries`, a due checksum waits until checksums take only a fiftieth of the time.
+  /// It is then made even if no further command comes.
+  bool postpones_state_hashes = true;
 
   TROUPE_RELEASED_FIELDS(times, limits, term_start_no_op, snapshots, state_hash_entries, client_deadline, seed)
 };

@@ -9,6 +9,7 @@ TEST_CASE("The applier gets no more entries until it has reported its backlog") 
   peer_options options;
   options.limits.apply_backlog_bytes = 1000;
   leader_parts peer{options, 6, 600'000};
+  peer.context.machine = std::make_shared<empty_machine>();
   client_requests requests{peer.context};
   node_session session{peer.context, requests, {}};
   apply_feed feed{peer.context, requests, session};
@@ -26,6 +27,43 @@ TEST_CASE("The applier gets no more entries until it has reported its backlog") 
   }
   CHECK(turns >= 3);
   CHECK(feed.applied_index() == log_index{7});
+}
+
+SCENARIO("what commits while a service works becomes one portion") {
+  leader_parts peer{{}, 1, 10};
+  client_requests requests{peer.context};
+  node_session session{peer.context, requests, {}};
+  apply_feed feed{peer.context, requests, session};
+  const auto commit_one = [&](duration later, std::size_t bytes) {
+    peer.leader.wait(later);
+    peer.leader.proposes(std::string(bytes, 'x'));
+    peer.leader.disk_catches_up();
+    peer.leader.hears_of_follower(2, peer.leader.last());
+    feed.feed();
+  };
+  const auto next_portion_ends_at = [&] {
+    peer.leader.core().set_applied(feed.fed_index(), {});
+    feed.handle(applied{{}, feed.fed_index()});
+    return std::get<apply_entries>(peer.only<applier_request>()).batches.back().last().value();
+  };
+  CHECK(next_portion_ends_at() == 2);
+  WHEN("the commands are small") {
+    for (int i = 0; i < 8; ++i)
+      commit_one(std::chrono::milliseconds{1}, 10);
+    CHECK(peer.actions() == 0);
+    CHECK(next_portion_ends_at() == 10);
+  }
+  WHEN("they exceed the bound on its mailbox") {
+    for (int i = 0; i < 8; ++i)
+      commit_one({}, 300'000);
+    CHECK(next_portion_ends_at() == 5);
+  }
+  WHEN("they commit over a long time, so that one portion would hide the service's progress") {
+    for (int i = 0; i < 8; ++i)
+      commit_one(std::chrono::milliseconds{200}, 10);
+    CHECK(next_portion_ends_at() == 5);
+    CHECK(next_portion_ends_at() == 8);
+  }
 }
 
 SCENARIO("entries that have left memory are read back for a replicator") {

@@ -7,6 +7,17 @@
 
 namespace troupe::test {
 
+/// A state machine without a state, for tests to derive from.
+struct empty_machine : state_machine {
+  std::size_t apply(std::span<const command> /*commands*/, answer_list& answers) override {
+    answers.end_answer();
+    return 1;
+  }
+  void query(std::string_view /*content*/, answer_list& answers) override { answers.end_answer(); }
+  std::unique_ptr<state_view> save() override { return view_of({}); }
+  void load(chunk_source& /*chunks*/) override {}
+};
+
 struct leader_parts {
   /// Commits `count` entries of `bytes` each, behind the leader's empty first one.
   leader_parts(peer_options options, int count, std::size_t bytes) : leader{1, 3, {}, std::move(options)} {
