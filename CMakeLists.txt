@@ -122,6 +122,10 @@ if(PROJECT_IS_TOP_LEVEL) # The README's example needs none of the tests' package
   troupe_cold(raft_peer)
 endif()
 
+if(PROJECT_IS_TOP_LEVEL AND EXISTS ${PROJECT_SOURCE_DIR}/tests/bench) # An image is built without that folder.
+  add_subdirectory(tests/bench)
+endif()
+
 if(TROUPE_TESTS)
   find_package(doctest REQUIRED)
   enable_testing()

@@ -120,18 +120,6 @@ target_precompile_headers(typed_requests REUSE_FROM troupe_actors)
 # By hand, too: ninja -C build/release idle_peers && build/release/bin/idle_peers
 add_executable(idle_peers EXCLUDE_FROM_ALL bench/idle_peers.cpp)
 target_link_libraries(idle_peers PRIVATE troupe_actors)
-# The library as its users link it, beside canonical raft, if that is installed. script/compare builds and starts both.
-find_path(raft_include raft/uv.h)
-find_library(raft_library raft)
-find_library(uv_library uv)
-if(TARGET troupe_library AND raft_include AND raft_library AND uv_library)
-  enable_language(C)
-  add_executable(library_bench EXCLUDE_FROM_ALL bench/library_bench.cpp)
-  target_link_libraries(library_bench PRIVATE troupe::troupe)
-  add_executable(canonical_raft_bench EXCLUDE_FROM_ALL bench/canonical_raft_bench.c)
-  target_include_directories(canonical_raft_bench PRIVATE ${raft_include})
-  target_link_libraries(canonical_raft_bench PRIVATE ${raft_library} ${uv_library})
-endif()
 if(TARGET troupe_stage)
   # The course's harness and what else stories stand on.
   file(GLOB support CONFIGURE_DEPENDS support/*.cpp)

@@ -68,6 +68,17 @@ def build(*targets: str) -> list[str]:
     return build_in(TOP, targets)
 
 
+def build_benches(*targets: str) -> list[str]:
+    """As `build`, but adds these programs to $TROUPE_BUILD, which keeps its options. So they link its library."""
+    if there := os.environ.get("TROUPE_BUILD"):
+        if not os.path.exists(f"{there}/CMakeCache.txt"):
+            raise Impossible(f"TROUPE_BUILD={there}: there is no CMakeCache.txt")
+        say(f"building {' '.join(targets)} in {there}")
+        run_step(["cmake", "."], there)  # Canonical raft may have been installed since.
+        run_step(["cmake", "--build", ".", "--target", *targets], there)
+    return build(*targets)
+
+
 def run_step(command: list[str], place: str) -> None:
     done = subprocess.run(command, cwd=place, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     if done.returncode != 0:

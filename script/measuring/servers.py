@@ -59,13 +59,17 @@ class Processes:
                     lines += log.read().splitlines()[-2:]
         return " ".join(lines[-2:]) or "it logged nothing"
 
+    def check_running(self) -> None:
+        """Raises `Impossible` if one of them has ended by itself."""
+        for process in self.all:
+            if process not in self.stopped and process.poll() is not None:
+                raise Impossible(f"{name_of(process)} ended with {process.returncode}: {self.log_end()}")
+
     def until(self, what: str, condition: Callable[[], Found | None]) -> Found:
         """Waits for a value that counts as true."""
         end = time.monotonic() + PATIENCE
         while time.monotonic() < end:
-            for process in self.all:
-                if process not in self.stopped and process.poll() is not None:
-                    raise Impossible(f"{name_of(process)} ended with {process.returncode}: {self.log_end()}")
+            self.check_running()
             try:
                 if found := condition():
                     return found
@@ -108,6 +112,8 @@ class Processes:
             except subprocess.TimeoutExpired:
                 process.kill()
                 process.wait()
+            if process.stdout:
+                process.stdout.close()
         self.all = []
 
 
@@ -296,19 +302,20 @@ class Etcd(Processes):
 
 
 class Counters(Processes):
-    """Three nodes of a program that embeds a Raft library; see tests/bench/library_bench.cpp."""
+    """Three nodes of a program that embeds a Raft library; see tests/bench/library_bench.hpp."""
 
-    def __init__(self, program: str, directory: str, base: int) -> None:
+    def __init__(self, command: Sequence[str], directory: str, base: int) -> None:
         super().__init__(directory)
         for number in (1, 2, 3):
             os.makedirs(f"{directory}/{number}", exist_ok=True)
-            self.start([program, str(number), f"{directory}/{number}", str(base + 1)], f"node-{number}", piped=True)
+            self.start([*command, str(number), f"{directory}/{number}", str(base + 1)], f"node-{number}", piped=True)
 
     def await_ready(self) -> None:
         self.until("an election", lambda: self.run(1, 1, 0))
 
     def run(self, entries: int, proposals: int, seconds: float) -> tuple[int, float] | None:
         """How many entries were answered, and in how many seconds; nothing if nobody leads."""
+        self.check_running()
         for process in self.all:
             assert process.stdin and process.stdout
             process.stdin.write(f"run {entries} {proposals} {seconds}\n")
@@ -317,6 +324,7 @@ class Counters(Processes):
             if answer.startswith("failed"):
                 raise Impossible(answer)
             if answer and answer != "follower":
+                self.check_running()  # Two nodes would go on, with less work.
                 count, took = answer.split()
                 return int(count), float(took)
         return None

@@ -1,5 +1,5 @@
 /* One node of a cluster that counts entries, on canonical raft (Debian: libraft-dev) with its own disk and network I/O.
- * Beside library_bench.cpp, which tells what it is asked and answers.
+ * Beside library_bench.cpp; library_bench.hpp tells what it is asked and answers.
  *
  *   canonical_raft_bench ID DIR FIRST-PORT
  */

@@ -3,9 +3,8 @@
 //
 //     library_bench ID DIR FIRST-PORT      ID is 1, 2 or 3
 //
-// A line `run ENTRIES PROPOSALS SECONDS` on stdin has the leader propose so many entries at a time, with so many
-// proposals under way. It answers `ENTRIES SECONDS`, how many were durable, applied and answered in how long; others
-// answer `follower`. Ends with its input.
+// library_bench.hpp tells what it is asked. It ends with its input.
+#include "library_bench.hpp"
 #include "troupe/node.hpp"
 
 #include <atomic>
@@ -16,7 +15,6 @@
 #include <iostream>
 #include <memory>
 #include <span>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -24,7 +22,7 @@ using namespace troupe;
 
 namespace {
 
-constexpr std::size_t entry_bytes = 128;
+using bench::entry_bytes;
 
 class counter final : public state_machine {
 public:
@@ -120,25 +118,11 @@ int main(int argc, char** argv) try {
     std::cerr << "usage: library_bench ID DIR FIRST-PORT\n";
     return 2;
   }
-  node_config config;
-  config.id = peer_id{std::stoul(argv[1])};
-  for (const auto id : {1, 2, 3})
-    config.peers[peer_id(id)] = "127.0.0.1:" + std::to_string(std::stoi(argv[3]) + id - 1);
-  config.data_directory = argv[2];
-  node here{config, std::make_shared<counter>()};
-  for (std::string line; std::getline(std::cin, line);) {
-    std::istringstream words{line};
-    std::string verb;
-    int entries = 0;
-    int proposals = 0;
-    double seconds = 0;
-    if (!(words >> verb >> entries >> proposals >> seconds) || verb != "run" || entries < 1 || proposals < 1)
-      std::cout << "failed: not understood" << std::endl;
-    else if (!here.state().is_leader)
-      std::cout << "follower" << std::endl;
-    else
-      load{here, entries, proposals, std::chrono::duration<double>{seconds}}.run();
-  }
+  node here{bench::config_of(argv + 1), std::make_shared<counter>()};
+  bench::obey([&] { return here.state().is_leader; },
+              [&](int entries, int proposals, auto lasts) {
+                load{here, entries, proposals, lasts}.run();
+              });
 } catch (const std::exception& error) {
   std::cerr << "library_bench: " << error.what() << '\n';
   return 1;

@@ -7,6 +7,7 @@ import os
 import socket
 import subprocess
 import sys
+import tempfile
 import unittest
 
 sys.dont_write_bytecode = True
@@ -15,7 +16,7 @@ sys.path.insert(0, SCRIPTS)  # The imports below are found there.
 from measuring import costs, quiet  # noqa: E402
 from measuring.instructions import Counts, read_profile  # noqa: E402
 from measuring.loads import Speed, figure  # noqa: E402
-from measuring.servers import Etcd, Impossible  # noqa: E402
+from measuring.servers import Counters, Etcd, Impossible, running  # noqa: E402
 from measuring.table import markdown, number, ratio  # noqa: E402
 
 
@@ -96,6 +97,18 @@ class Tables(unittest.TestCase):
         table, = compare.yardsticks({row: found}, releases)
         self.assertIn("| SET, 1 client | 0.75 |  | 0.25 | 2.00 | 0.50 |", table)
 
+    def test_each_way_into_the_library_has_a_line_beside_the_same_rounds(self) -> None:
+        compare = load("compare")
+        row, = (row for row in compare.ROWS if row.name == "ways-1024")
+        found = {compare.TROUPE: [Speed(900, 3, 0)], "make": [Speed(400, 8, 0)], "replicated": [Speed(500, 7, 0)],
+                 compare.OTHER: [Speed(100, 20, 0)], "previous": [Speed(450, 6, 0)]}
+        self.assertEqual(list(compare.lines(row, found, ["previous"])), [
+            ["library: 1,024 under way, `node`", "raft", "900", "100", "9.00", "3", "20", "450", "4.50", "6", "2.00"],
+            ["library: 1,024 under way, `make`", "raft", "400", "100", "4.00", "8", "20"],
+            ["library: 1,024 under way, `replicated`", "raft", "500", "100", "5.00", "7", "20"]])
+        self.assertEqual(list(compare.lines(row, "failed: busy", [])),
+                         [["library: 1,024 under way", "raft", "not measured: failed: busy"]])
+
     def test_a_ratio_is_that_of_the_printed_figures(self):
         compare = load("compare")
         found = {side: [Speed(rate, 1, 0) for rate in rates]
@@ -148,6 +161,15 @@ class Requests(unittest.TestCase):
         with client, server, self.assertRaisesRegex(Impossible, "^OOM full$"):
             server.sendall(b"-OOM full\r\n$7\r\nthe-end\r\n")
             costs.send(client, ["SET k v"])
+
+    def test_a_cluster_that_has_lost_a_process_is_no_measurement(self) -> None:
+        leader = ["sh", "-c", "while read -r line; do echo 7 0.5; done"]
+        with tempfile.TemporaryDirectory() as place, running(Counters(leader, place, 0)) as nodes:
+            self.assertEqual(nodes.run(1, 1, 0), (7, 0.5))
+            nodes.all[2].kill()
+            nodes.all[2].wait()
+            with self.assertRaisesRegex(Impossible, "^sh ended with -9"):
+                nodes.run(1, 1, 0)
 
     def test_etcd_is_asked_in_its_own_format(self):
         self.assertEqual(Etcd.framed(b"key", b"x" * 200),

@@ -1,0 +1,15 @@
+# The library as its users link it, beside canonical raft, if that is installed. script/compare builds and starts them.
+# They need none of the tests' packages, so the preset `package` has them, too.
+find_path(raft_include raft/uv.h)
+find_library(raft_library raft)
+find_library(uv_library uv)
+if(raft_include AND raft_library AND uv_library)
+  enable_language(C)
+  foreach(bench library_bench actors_bench)
+    add_executable(${bench} EXCLUDE_FROM_ALL ${bench}.cpp)
+    target_link_libraries(${bench} PRIVATE troupe::troupe)
+  endforeach()
+  add_executable(canonical_raft_bench EXCLUDE_FROM_ALL canonical_raft_bench.c)
+  target_include_directories(canonical_raft_bench PRIVATE ${raft_include})
+  target_link_libraries(canonical_raft_bench PRIVATE ${raft_library} ${uv_library})
+endif()

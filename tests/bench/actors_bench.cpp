@@ -1,0 +1,207 @@
+// The twin of library_bench for the two interfaces that CAF actors use. Each proposal is one command.
+//
+//     actors_bench make|replicated ID DIR FIRST-PORT      ID is 1, 2 or 3
+#include "library_bench.hpp"
+#include "troupe/durable_peer.hpp"
+#include "troupe/replicated.hpp"
+
+#include <atomic>
+#include <chrono>
+#include <exception>
+#include <future>
+#include <iostream>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <string_view>
+
+namespace {
+
+using seconds = std::chrono::duration<double>;
+
+/// Counts the commands of one run. Any thread may report to it.
+class load {
+public:
+  load(int under_way, seconds lasts) : lasts_{lasts}, under_way_{under_way} {
+    command_.resize(bench::entry_bytes, 'x');
+  }
+
+  /// Returns this run's command, which differs from that of any other run.
+  [[nodiscard]] const std::string& command() const { return command_; }
+
+  /// Counts an applied command. Returns whether another is to follow it.
+  [[nodiscard]] bool count_applied() {
+    ++applied_;
+    if (clock::now() - began_ < lasts_)
+      return true;
+    end_one();
+    return false;
+  }
+
+  /// Fails the run. No other command follows the failed one.
+  void fail(std::string_view why) {
+    std::call_once(has_failed_, [&] { failure_ = "failed: " + std::string{why}; });
+    end_one();
+  }
+
+  /// Waits for the last command, and prints the result.
+  void report() {
+    if (all_ended_.get_future().wait_for(lasts_ + patience) != std::future_status::ready)
+      std::cout << "failed: some commands were not applied" << std::endl;
+    else if (!failure_.empty())
+      std::cout << failure_ << std::endl;
+    else
+      std::cout << applied_ << ' ' << seconds{clock::now() - began_}.count() << std::endl;
+  }
+
+private:
+  using clock = std::chrono::steady_clock;
+
+  /// A command that a new leader drops is never applied, and no message says so.
+  static constexpr seconds patience{10};
+
+  void end_one() {
+    if (--under_way_ == 0)
+      all_ended_.set_value();
+  }
+
+  clock::time_point began_ = clock::now();
+  seconds lasts_;
+  std::string command_ = std::to_string(began_.time_since_epoch().count());
+  std::atomic<int> under_way_;
+  std::atomic<std::uint64_t> applied_ = 0;
+  std::once_flag has_failed_;
+  std::string failure_;
+  std::promise<void> all_ended_;
+};
+
+using shared_load = std::shared_ptr<load>;
+
+struct put {
+  std::string bytes;
+};
+auto inspect(auto& f, put& x) {
+  return f(x.bytes);
+}
+
+} // namespace
+
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(shared_load)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(::put)
+
+namespace {
+
+/// Takes the lines of script/compare. `begin` puts a run's first commands under way.
+void run_loads(auto is_leader, auto begin) {
+  bench::obey(is_leader, [&](int entries, int under_way, seconds lasts) {
+    if (entries != 1) {
+      std::cout << "failed: a proposal is one command here" << std::endl;
+      return;
+    }
+    const auto run = std::make_shared<load>(under_way, lasts);
+    begin(run, under_way);
+    run->report();
+  });
+}
+
+/// The service of a durable peer. It starts the commands, and counts each when its ApplyMsg comes.
+class service final : public caf::event_based_actor {
+public:
+  service(caf::actor_config& config, troupe::peer_handle peer) : event_based_actor{config}, peer_{std::move(peer)} {}
+
+  caf::behavior make_behavior() override {
+    return {[this](const shared_load& run, int under_way) {
+              run_ = run;
+              for (int i = 0; i < under_way; ++i)
+                start();
+            },
+            [this](const troupe::applied_command& m) { apply(m); },
+            [this](const troupe::installed_snapshot& m) { count_ = std::stoull(std::string{m.state.view()}); }};
+  }
+
+private:
+  void start() {
+    request(peer_, caf::infinite, troupe::start{troupe::shared_bytes{std::string{run_->command()}}})
+        .then(
+            [this](const troupe::start_reply& reply) {
+              if (reply.refused)
+                run_->fail(in_words(*reply.refused));
+            },
+            [this](const caf::error& error) { run_->fail(system().render(error)); });
+  }
+
+  void apply(const troupe::applied_command& m) {
+    if (++count_ % snapshot_commands_ == 0)
+      send(peer_, troupe::take_snapshot{m.index, troupe::shared_bytes{std::to_string(count_)}});
+    if (run_ && m.command.view() == run_->command() && run_->count_applied())
+      start();
+  }
+
+  troupe::peer_handle peer_;
+  shared_load run_;
+  std::uint64_t count_ = 0;
+  /// Snapshots come about as often as those of a node.
+  std::uint64_t snapshot_commands_ = troupe::peer_options{}.snapshots.log_bytes / bench::entry_bytes;
+};
+
+void serve_by_make(caf::actor_system& system, const troupe::node_config& config) {
+  caf::actor counting;
+  const auto raft = troupe::make(system, config, [&](auto&, troupe::peer_id, const troupe::peer_handle& peer) {
+    counting = system.spawn<service>(peer);
+    return caf::actor_cast<troupe::service_actor>(counting);
+  });
+  auto call = caf::make_function_view(raft.handle());
+  run_loads(
+      [&] {
+        const auto state = call(troupe::ask_state{});
+        return state && state->is_leader;
+      },
+      [&](const shared_load& run, int under_way) { caf::anon_send(counting, run, under_way); });
+}
+
+struct counter {
+  using messages = troupe::tags<troupe::tag<"put", put>>;
+  std::uint64_t handle(const put& /*command*/) { return ++count; }
+  std::uint64_t count = 0;
+};
+auto inspect(auto& f, counter& x) {
+  return f(x.count);
+}
+
+/// A caller of a replicated actor. It has one request under way, until the run ends.
+void keep_calling(caf::event_based_actor* self, const troupe::replicated<counter>::actor_type& to,
+                  const shared_load& run) {
+  self->request(to, caf::infinite, put{run->command()})
+      .then(
+          [=](std::uint64_t) {
+            if (run->count_applied())
+              keep_calling(self, to, run);
+          },
+          [=](const caf::error& error) { run->fail(self->system().render(error)); });
+}
+
+void serve_by_replicated(caf::actor_system& system, const troupe::node_config& config) {
+  const troupe::replicated<counter> replica{system, config};
+  run_loads([&] { return replica.state().is_leader; },
+            [&](const shared_load& run, int under_way) {
+              for (int i = 0; i < under_way; ++i)
+                system.spawn(keep_calling, replica.actor(), run);
+            });
+}
+
+} // namespace
+
+int main(int argc, char** argv) try {
+  const std::string_view way = argc == 5 ? argv[1] : "";
+  if (way != "make" && way != "replicated") {
+    std::cerr << "usage: actors_bench make|replicated ID DIR FIRST-PORT\n";
+    return 2;
+  }
+  caf::actor_system_config settings;
+  settings.set("scheduler.policy", caf::atom("sharing")).set("scheduler.max-throughput", 200U);
+  caf::actor_system system{settings};
+  (way == "make" ? serve_by_make : serve_by_replicated)(system, bench::config_of(argv + 2));
+} catch (const std::exception& error) {
+  std::cerr << "actors_bench: " << error.what() << '\n';
+  return 1;
+}
