@@ -50,6 +50,7 @@ struct login {
 class access_control {
 public:
   static constexpr auto lease = std::chrono::seconds{1};
+  static constexpr auto between_renewals = duration{lease} / 2;
   static constexpr auto grace = std::chrono::milliseconds{250};
 
   /// `commands` must outlive this object.
@@ -68,10 +69,11 @@ public:
   /// Call at each step. A node without other members misses no change.
   void expire(instant now, bool has_others) {
     is_expired_ = has_others && now >= expires_at_;
-    is_renewal_due_ = has_others && now + duration{lease} / 2 >= expires_at_;
+    is_renewal_due_ = has_others && now >= renewal_due_at();
   }
   [[nodiscard]] bool is_confirmed() const { return knows_users_ && !is_expired_; }
   [[nodiscard]] bool is_renewal_due() const { return is_renewal_due_; }
+  [[nodiscard]] instant renewal_due_at() const { return expires_at_ - lease + between_renewals; }
 
   [[nodiscard]] bool knows_users() const { return knows_users_; }
   /// Returns the newest user table that the node has seen, confirmed or not.

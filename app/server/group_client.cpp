@@ -2,6 +2,7 @@
 
 #include "app/users/confirmations.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe::resp {
@@ -51,24 +52,44 @@ std::vector<std::uint64_t> group_client::lose_peer() {
 
 // A node whose replica lags, or whose disk is full, learns of deleted users only by asking.
 void group_client::poll_users() {
-  if (users_asked_at_ || !node_.has_peer)
+  if (awaits_users_ || !node_.has_peer)
     return;
+  awaits_users_ = true;
   users_asked_at_ = node_.now;
   reported_users_ = node_.access.table().version();
   submissions_.add(root_store, operation::query, {own_users},
                    users::confirming_query(reported_users_, node_.home.node));
 }
 
+void group_client::poll_users_when_due() {
+  const auto due = next_user_poll();
+  if (due && *due > node_.now)
+    timers_.set(timer_kind::users, *due);
+  else if (due)
+    poll_users();
+}
+
+// A node with clients keeps its lease, so that a quiet client's command need not wait for one.
+// A refused query renews nothing. The next one then counts from its start, so that refusals cause no busy loop.
+std::optional<instant> group_client::next_user_poll() const {
+  if (!node_.clients.empty() && !node_.is_stopping && node_.members.members.size() > 1)
+    return std::max(node_.access.renewal_due_at(), users_asked_at_ + access_control::between_renewals);
+  if (!node_.access.knows_users() || node_.access.table().version() > 0)
+    return users_answered_at_ + between_user_polls;
+  return std::nullopt;
+}
+
 void group_client::receive_users(const operation_outcome& ended) {
   if (!ended.refused) {
     node_.access.update(users::read_answer(ended.answer).table, true);
-    node_.access.renew(*users_asked_at_, node_.now);
+    node_.access.renew(users_asked_at_, node_.now);
   }
-  users_asked_at_.reset();
-  if (!node_.access.knows_users() || node_.access.table().version() > 0)
-    timers_.set(timer_kind::users, node_.now + between_user_polls);
+  awaits_users_ = false;
+  users_answered_at_ = node_.now;
   if (!ended.refused && !node_.access.is_confirmed())
     poll_users();
+  else
+    poll_users_when_due();
 }
 
 // -- probes ----------------------------------------------------------------------------------------------------------

@@ -32,8 +32,10 @@ public:
   [[nodiscard]] std::vector<std::uint64_t> lose_peer();
 
   /// Asks the leader for the users, and reports the version that this node enforces. Goes on asking until a leader has
-  /// answered, and for as long as the cluster has any users.
+  /// answered, and for as long as the cluster has any users or the node has clients.
   void poll_users();
+  /// Polls if the next poll is due, and else sets `timer_kind::users` for it.
+  void poll_users_when_due();
   [[nodiscard]] bool has_unreported_users() const { return node_.access.table().version() > reported_users_; }
 
   /// Submits a linearizable read, as a client of this node would. Does nothing if one is under way or very recent.
@@ -43,6 +45,7 @@ public:
 
 private:
   void receive_users(const operation_outcome& ended);
+  [[nodiscard]] std::optional<instant> next_user_poll() const;
 
   node_state& node_;
   timers& timers_;
@@ -52,8 +55,10 @@ private:
   std::vector<std::uint64_t> status_wanted_;    ///< The clients for the next request.
   std::vector<std::uint64_t> status_requested_; ///< The clients of the request under way.
   bool awaits_status_ = false;
-  std::optional<instant> users_asked_at_; ///< While the query is under way.
-  std::uint64_t reported_users_ = 0;      ///< The version in the last query.
+  bool awaits_users_ = false;
+  instant users_asked_at_;           ///< When the last query for the users began,
+  instant users_answered_at_;        ///< and when the last one ended.
+  std::uint64_t reported_users_ = 0; ///< The version in the last query.
   bool is_probing_ = false;
   std::optional<instant> probed_at_; ///< When the last probe ended, if it succeeded.
 };

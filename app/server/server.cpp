@@ -177,6 +177,8 @@ void server::handle(const event::connected& client) {
   clients_.add(client, submissions_);
   if (node_.access.is_renewal_due())
     handle(event::poll_users{});
+  else if (node_.access.is_confirmed())
+    group_.poll_users_when_due();
 }
 
 void server::handle(const event::received& input, client_connection& from) {
@@ -295,7 +297,7 @@ void server::fire(const timers::timer& due) {
   switch (due.kind) {
   case timer_kind::tick: return upkeep_.submit_ticks();
   case timer_kind::departure: return upkeep_.repeat_departures();
-  case timer_kind::users: return group_.poll_users();
+  case timer_kind::users: return group_.poll_users_when_due();
   case timer_kind::memory: return check_memory();
   case timer_kind::trim: return trim_heap();
   case timer_kind::idle: return sweeps_.close_idle();

@@ -25,6 +25,24 @@ struct member_gateway : fake_gateway {
     wakes();
     return asks(client, "");
   }
+  /// Lets time pass, and fires only the alarms that the node has asked for. Returns how many batches it has submitted.
+  /// Each is answered after `round_trip`, or refused.
+  std::uint64_t idles(duration span, duration round_trip = {}, std::optional<refusal> why = {}) {
+    const auto before = last_batch;
+    for (const auto end = passed + span; passed < end;) {
+      passed += 10ms;
+      while (!wake_ups.empty() && *wake_ups.begin() <= now()) {
+        wake_ups.erase(wake_ups.begin());
+        wakes();
+      }
+      turn_ends();
+      if (answered == last_batch)
+        continue;
+      passed += round_trip;
+      why ? refuses(++answered, *why) : answers(++answered);
+    }
+    return last_batch - before;
+  }
   /// Executes an entry that has come through another node, and that this node's replica has not applied.
   void apply_elsewhere(const std::string& content) {
     answer_list answers;
@@ -120,6 +138,54 @@ TEST_CASE("A node that has missed a change of the users serves nobody by the old
     node.refuses(node.answered = node.batches.rbegin()->first, refusal::no_leader);
     REQUIRE(node.hears(client).starts_with("-CLUSTERDOWN"));
     CHECK(node.asks(client, "MULTI\r\nSET k 2\r\nEXEC\r\n").find("-EXECABORT") != std::string::npos);
+  }
+}
+
+TEST_IN_BOTH_MODES("A node with clients keeps its lease, so a quiet client's command starts at once") {
+  for (const bool has_users : {false, true}) {
+    CAPTURE(has_users);
+    member_gateway node;
+    const auto client = node.client_comes();
+    if (has_users)
+      REQUIRE(node.asks(client, "ACL SETUSER other\r\n") == "+OK\r\n");
+    for (const auto pause : {1100ms, 1300ms, 1700ms, 5000ms}) {
+      node.idles(pause, 400ms);
+      const auto before = node.last_batch;
+      node.says(client, "SET k 1\r\n");
+      node.turn_ends();
+      REQUIRE(node.last_batch > before);
+      CHECK(node.batches.at(before + 1).what == operation::command);
+      CHECK(node.asks(client, "") == "+OK\r\n");
+    }
+  }
+}
+
+TEST_IN_BOTH_MODES("A node renews its lease twice a second, and only for clients") {
+  member_gateway node;
+  CHECK(node.idles(200ms) == 0);
+  std::vector<std::uint64_t> clients(50);
+  for (auto& each : clients)
+    each = node.client_comes();
+  CHECK(node.idles(10s) == 20);
+  SUBCASE("refusals cause no more queries") {
+    CHECK(node.idles(10s, {}, refusal::busy) == 20);
+    CHECK_FALSE(node.core.node().access.is_confirmed());
+    node.idles(500ms);
+    CHECK(node.core.node().access.is_confirmed());
+  }
+  SUBCASE("the clients leave") {
+    for (const auto each : clients)
+      node.hangs_up(each);
+    CHECK(node.idles(10s) == 0);
+    CHECK(node.wake_ups.empty());
+  }
+  SUBCASE("the node stops") {
+    node.step(event::stop{});
+    CHECK(node.idles(10s) == 0);
+  }
+  SUBCASE("the other member is removed") {
+    node.core.node().members.members.erase(peer_id{2});
+    CHECK(node.idles(10s) == 0);
   }
 }
 
