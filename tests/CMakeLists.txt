@@ -78,6 +78,8 @@ endif()
 if(TARGET troupe_app_cli)
   troupe_tests(app LINK troupe_app_cli troupe_persistence)
   target_compile_definitions(app_tests PRIVATE TROUPE_DOCS="${PROJECT_SOURCE_DIR}/docs")
+  set_source_files_properties(app/store/released_verdicts_tests.cpp
+                              PROPERTIES COMPILE_DEFINITIONS TROUPE_RELEASED="${CMAKE_CURRENT_SOURCE_DIR}/released")
   troupe_tests(options LINK troupe_app_cli)
   target_compile_definitions(options_tests PRIVATE TROUPE_RELEASED="${CMAKE_CURRENT_SOURCE_DIR}/released")
   troupe_tests(redis LINK troupe_app_cli)
