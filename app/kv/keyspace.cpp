@@ -5,6 +5,8 @@
 #include "app/kv/stream.hpp"
 #include "messages/mutant_names.hpp"
 
+#include <algorithm>
+
 namespace troupe::kv {
 
 namespace {
@@ -25,6 +27,29 @@ std::uint64_t place_of(const sequence& deadlines, std::int64_t deadline, std::st
 
 std::int64_t first_time_in(const sequence& deadlines) {
   return deadlines.is_empty() ? 0 : static_cast<std::int64_t>(ordered_at(deadlines.at(0)));
+}
+
+struct timed_record {
+  std::uint64_t deadline;
+  record entry;
+};
+
+/// Makes a row of deadlines. One sort is much cheaper than a search for each place.
+sequence sorted_deadlines(generation now, std::vector<timed_record> all) {
+  constexpr std::size_t prefetched = 16;
+  std::ranges::sort(all, [](const timed_record& a, const timed_record& b) {
+    return a.deadline != b.deadline ? a.deadline < b.deadline : a.entry.key() < b.entry.key();
+  });
+  std::size_t at = 0;
+  std::string item;
+  return sequence::of(now, all.size(), [&]() -> std::string_view {
+    if (at + prefetched < all.size())
+      all[at + prefetched].entry.prefetch();
+    const auto next = std::move(all[at++]); // Releases the record while it is in the cache.
+    item.clear();
+    append_ordered(item, next.deadline);
+    return item += next.entry.key();
+  });
 }
 
 } // namespace
@@ -198,6 +223,23 @@ void keyspace::add_deadline(std::int64_t deadline, std::string_view key) {
   deadlines_.insert(now(), place_of(deadlines_, deadline, key), deadline_item(deadline, key));
   ++shared_->expiring;
   deadline_sum_ += static_cast<std::uint64_t>(deadline);
+}
+
+void keyspace::list_deadlines() {
+  std::vector<timed_record> of_keys;
+  std::vector<timed_record> of_fields;
+  keys_.walk_from(0, [&](std::uint64_t, const record& each, bool) {
+    if (const auto deadline = static_cast<std::uint64_t>(each.deadline()); deadline != 0) {
+      of_keys.push_back({deadline, each});
+      deadline_sum_ += deadline;
+    }
+    if (const auto deadline = static_cast<std::uint64_t>(each.field_deadline()); deadline != 0)
+      of_fields.push_back({deadline, each});
+    return true;
+  });
+  shared_->expiring += of_keys.size() + of_fields.size();
+  deadlines_ = sorted_deadlines(now(), std::move(of_keys));
+  field_deadlines_ = sorted_deadlines(now(), std::move(of_fields));
 }
 
 void keyspace::drop_deadline(const record* of) {

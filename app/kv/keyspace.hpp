@@ -222,6 +222,11 @@ public:
   /// An equal record that shares nothing, with its deadline, under any key and for any database.
   [[nodiscard]] record copy_of(const record& from, std::string_view key) const;
 
+  /// Adds a key of a snapshot, which must be new. It counts as no change. `list_deadlines` must follow the last one.
+  void load(record made, std::uint64_t hash) { keys_.put_record(std::move(made), hash); }
+  /// Lists the deadlines of the loaded keys and their fields. Meanwhile it takes 16 more bytes for each.
+  void list_deadlines();
+
   /// Gives out a value that is no string, to be changed; an empty one if there is none. See `opened`.
   template <class T>
   [[nodiscard]] opened<T> open(std::string_view key) {

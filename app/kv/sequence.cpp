@@ -223,6 +223,20 @@ link copy_of(const node& of, generation now) {
   return made;
 }
 
+/// Returns the level above `nodes`. All its nodes but the last are full.
+std::vector<link> parents_of(std::vector<link> nodes, generation now) {
+  std::vector<link> parents;
+  for (auto& child : nodes) {
+    if (parents.empty() || parents.back()->count == fan_out)
+      parents.push_back(link{new inner_node{now}});
+    auto& parent = inner(*parents.back());
+    parent.size += size_of(*child);
+    parent.packed_bytes += child->is_leaf ? child->used : inner(*child).packed_bytes;
+    parent.insert(parent.count, slot_of(std::move(child)));
+  }
+  return parents;
+}
+
 std::size_t memory_of(const node& of) {
   if (of.is_leaf)
     return leaf_memory(of);
@@ -297,6 +311,16 @@ std::uint64_t ordered_at(std::string_view item) {
   for (std::size_t i = 0; i < item.size(); ++i)
     number |= static_cast<std::uint64_t>(static_cast<unsigned char>(item[i])) << (56 - 8 * i);
   return number;
+}
+
+sequence sequence::of(generation now, std::uint64_t count, const item_source& next) {
+  auto level = leaves_of(now, count, next);
+  while (level.size() > 1)
+    level = parents_of(std::move(level), now);
+  sequence made;
+  if (!level.empty())
+    made.root_ = std::move(level.front());
+  return made;
 }
 
 std::uint64_t sequence::size() const {

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -63,6 +64,9 @@ private:
   bool (*call_)(const void*, std::string_view);
 };
 
+/// Returns the next item, which stays valid until the next call.
+using item_source = std::function<std::string_view()>;
+
 /// Items in a row, in a counted B+-tree whose leaves hold them packed. Finding a place, adding and removing there take
 /// time in proportion to the logarithm of the size.
 ///
@@ -76,6 +80,9 @@ public:
     std::uint64_t place = 0;
     std::string_view item;
   };
+
+  /// Makes a sequence of the next `count` items. It writes each node once, and charges no `fork_budget`.
+  [[nodiscard]] static sequence of(generation now, std::uint64_t count, const item_source& next);
 
   [[nodiscard]] std::uint64_t size() const;
   [[nodiscard]] bool is_empty() const { return !root_; }

@@ -132,6 +132,35 @@ link empty_leaf(generation now) {
   return make_leaf(now, 0);
 }
 
+std::vector<link> leaves_of(generation now, std::uint64_t count, const item_source& next) {
+  std::vector<link> leaves;
+  std::array<char, leaf_bytes> packed;
+  std::size_t used = 0;
+  std::uint16_t items = 0;
+  const auto end_leaf = [&] {
+    if (items == 0)
+      return;
+    auto& leaf = *leaves.emplace_back(make_leaf(now, used, false));
+    std::memcpy(bytes_of(leaf), packed.data(), std::exchange(used, 0));
+    leaf.count = std::exchange(items, 0);
+  };
+  for (; count > 0; --count) {
+    const auto item = next();
+    const auto size = packed_bytes(item);
+    if (used + size > leaf_bytes)
+      end_leaf();
+    if (size > leaf_bytes) {
+      leaves.push_back(leaf_of(now, item));
+      continue;
+    }
+    pack(packed.data() + used, item);
+    used += size;
+    ++items;
+  }
+  end_leaf();
+  return leaves;
+}
+
 link copy_of_leaf(const node& leaf, generation now) {
   return cut_out(leaf, now, 0, leaf.used, leaf.count);
 }

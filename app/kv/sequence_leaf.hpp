@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace troupe::kv {
 
@@ -28,6 +29,8 @@ struct added_nodes {
 [[nodiscard]] std::size_t bytes_in_leaf(std::string_view item);
 
 [[nodiscard]] sequence_link empty_leaf(generation now);
+/// Packs the next `count` items into full leaves.
+[[nodiscard]] std::vector<sequence_link> leaves_of(generation now, std::uint64_t count, const item_source& next);
 /// A copy that shares nothing.
 [[nodiscard]] sequence_link copy_of_leaf(const sequence_node& leaf, generation now);
 void free_leaf(sequence_node* leaf);

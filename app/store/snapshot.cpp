@@ -432,15 +432,19 @@ private:
 /// Entries come in order, each key once.
 class key_order {
 public:
-  void check(std::string_view key) {
+  /// Returns the key's hash.
+  std::uint64_t check(std::string_view key) {
     const auto hash = key_hash(key);
-    if (last_ && std::pair{hash, key} <= std::pair{last_->first, std::string_view{last_->second}})
+    if (last_hash_ && std::pair{hash, key} <= std::pair{*last_hash_, std::string_view{last_key_}})
       refuse("keys are not in order, each once");
-    last_.emplace(hash, key);
+    last_hash_ = hash;
+    last_key_ = key;
+    return hash;
   }
 
 private:
-  std::optional<std::pair<std::uint64_t, std::string>> last_;
+  std::optional<std::uint64_t> last_hash_;
+  std::string last_key_;
 };
 
 void read_old(parts_of& parts, databases& made) {
@@ -469,8 +473,7 @@ record read_value(parts_of& parts, std::string_view key, generation now) {
     const auto count = parts.argument();
     if (count.size() != number_bytes)
       refuse("a number of items makes no sense");
-    for (auto left = ordered_at(count); left > 0; --left)
-      row.push_back(now, parts.argument());
+    row = sequence::of(now, ordered_at(count), [&] { return parts.argument(); });
   }
   made.change<T>() = T::from_rows(about, std::move(rows), now);
   return made;
@@ -547,7 +550,6 @@ void read_new(parts_of& parts, store_state& state, std::string_view magic) {
   if (magic == sessions_magic && !state.sessions.is_used())
     refuse("its sessions are missing");
   made.use_new_forms();
-  auto watches = std::exchange(made.shared().watches, {}); // Putting the keys would end them.
   std::optional<unsigned> database;
   key_order order;
   std::string key;
@@ -565,15 +567,15 @@ void read_new(parts_of& parts, store_state& state, std::string_view magic) {
     if (std::exchange(database, number) != number)
       order = {};
     key = parts.argument();
-    order.check(key);
+    const auto hash = order.check(key);
     auto& space = made.at(number);
     auto entry = read_record(parts, what, key, space.now());
     entry.note_limits(made.context().limits);
     entry.set_deadline(space.now(), deadline);
-    space.put_record(std::move(entry));
+    space.load(std::move(entry), hash);
   }
-  made.forget_changes();
-  made.shared().watches = std::move(watches);
+  for (unsigned number = 0; number < databases::count; ++number)
+    made.at(number).list_deadlines();
   read_clock(state, clock, magic != snapshot_magic);
   if (magic == offset_magic && made.clock().offset == 0)
     refuse("its time offset makes no sense");

@@ -87,6 +87,32 @@ TEST_CASE("a sequence holds what a vector would, and pictures of it stay") {
   }
 }
 
+TEST_CASE("a sequence that is made at once equals one that has grown, also after changes") {
+  std::mt19937_64 random{3};
+  for (const std::size_t count : {0, 1, 2, 17, 100, 300, 2000, 9000}) {
+    CAPTURE(count);
+    sequence grown;
+    for (std::size_t i = 0; i < count; ++i)
+      grown.push_back(1, any_item(random));
+    std::uint64_t next = 0;
+    auto made = sequence::of(1, count, [&] { return grown.at(next++); });
+    CHECK(made.is_empty() == (count == 0));
+    CHECK(made.memory_bytes() <= grown.memory_bytes());
+    for (int step = 0; step < 40; ++step) {
+      REQUIRE(made.size() == grown.size());
+      REQUIRE(made.live_bytes() == grown.live_bytes());
+      REQUIRE((items_of(made) == items_of(grown)));
+      const auto item = any_item(random);
+      const auto place = random() % (grown.size() + 1);
+      const auto erased = random() % (grown.size() - place + 2) / 4;
+      for (auto* each : {&made, &grown}) {
+        each->insert(1, place, item);
+        each->erase(1, place, erased);
+      }
+    }
+  }
+}
+
 TEST_CASE("a picture of a sequence is read and dropped on another thread while writes go on") {
   std::mt19937_64 random{5};
   sequence all;
