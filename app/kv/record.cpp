@@ -45,6 +45,12 @@ decltype(auto) with_type(kind what, F does) {
 /// A string that is larger has room for a deadline from the start: to move it would take longer than the room is worth.
 constexpr std::size_t small_string_bytes = 1024;
 
+/// Returns whether a string does without a `string_part`. That would be much of its size, and summing it is cheap.
+bool is_short_string(std::size_t key_bytes, std::size_t value_room) {
+  constexpr std::size_t most_room = 40;
+  return value_room <= most_room && key_bytes <= std::numeric_limits<std::uint16_t>::max();
+}
+
 /// Returns the room for a string that has grown to `size`. No live bytes count the spare part, so it stays small.
 std::size_t room_for_growing(std::size_t size) {
   constexpr std::size_t page_bytes = 4096;
@@ -86,7 +92,9 @@ void release(record_block* block) {
   auto* part = reinterpret_cast<char*>(block + 1) + (block->has_deadline ? sizeof(std::int64_t) : 0);
   if (block->what != kind::string)
     with_type(block->what, [&]<class T>(T*) { std::destroy_at(reinterpret_cast<T*>(part)); });
-  const std::size_t bytes = block->what == kind::string ? reinterpret_cast<record::string_part*>(part)->value_bytes : 0;
+  std::size_t bytes = 0;
+  if (block->what == kind::string)
+    bytes = block->is_short ? block->sizes.value_bytes : reinterpret_cast<record::string_part*>(part)->value_bytes;
   const bool is_slow = is_slow_to_free(*block, bytes);
   block->~record_block();
   if (is_slow && drop_queue::is_slicing()) [[unlikely]]
@@ -109,7 +117,11 @@ held<record_block> record::make(generation now, kind what, std::string_view key,
   TROUPE_ASSERT(key.size() <= limit && value_room <= limit, "keys and values come from log entries, which are shorter");
   has_deadline = has_deadline || value_room > small_string_bytes;
   const auto head = sizeof(record_block) + (has_deadline ? sizeof(std::int64_t) : 0);
-  const auto before = head + part_bytes(what) + key.size();
+  const bool is_short = what == kind::string && is_short_string(key.size(), value_room);
+  // Verdicts in logs depend on when a string outgrows its room. So the room must be the same in both forms.
+  static_assert(sizeof(string_part) % 16 == 0);
+  const auto before_key = head + (is_short ? 0 : part_bytes(what));
+  const auto before = before_key + key.size();
   const auto whole = (before + value_room + 8 + 15) / 16 * 16 - 8; // As the C library's blocks are.
   auto* const budget = fork_budget::active();
   if (budget != nullptr) [[unlikely]]
@@ -127,10 +139,13 @@ held<record_block> record::make(generation now, kind what, std::string_view key,
     budget->add(block, bytes_beside_key + key.size() + value_room);
   if (has_deadline)
     new (block + 1) std::int64_t{0};
-  auto* part = static_cast<char*>(place) + head;
-  copy_to(part + part_bytes(what), key);
-  if (what == kind::string)
-    new (part) string_part{0, 0, static_cast<std::uint32_t>(std::min(whole - before, limit))};
+  copy_to(static_cast<char*>(place) + before_key, key);
+  const auto room = static_cast<std::uint32_t>(std::min(whole - before, limit));
+  block->is_short = is_short;
+  if (is_short)
+    block->sizes = {static_cast<std::uint16_t>(key.size()), 0, static_cast<std::uint8_t>(room)};
+  else if (what == kind::string)
+    new (static_cast<char*>(place) + head) string_part{0, 0, room};
   return held<record_block>{block};
 }
 
@@ -153,17 +168,29 @@ record record::with_room(generation now, std::string_view key, std::size_t value
     copy.deadline_place() = deadline();
   if (what() == kind::string) {
     copy_to(copy.bytes() + key.size(), value());
-    copy.string().value_bytes = string().value_bytes;
-    copy.string().sum = string().sum;
+    copy.set_string_bytes(string_bytes());
+    if (!copy.block_->is_short)
+      copy.string().sum = string_sum();
   } else {
     with_type(what(), [&]<class T>(T*) { new (copy.part()) T{as<T>()}; });
   }
   return copy;
 }
 
+void record::set_string_bytes(std::size_t size) {
+  if (block_->is_short)
+    block_->sizes.value_bytes = static_cast<std::uint8_t>(size);
+  else
+    string().value_bytes = static_cast<std::uint32_t>(size);
+}
+
+std::uint64_t record::string_sum() const {
+  return block_->is_short ? words_sum(value()) : string().sum;
+}
+
 std::uint64_t record::state_hash(std::uint64_t key_hash) const {
   if (what() == kind::string) {
-    const auto plain = entry_hash(key_hash, string().sum, string().value_bytes);
+    const auto plain = entry_hash(key_hash, string_sum(), string_bytes());
     return deadline() == 0 ? plain : entry_hash(plain, static_cast<std::uint64_t>(deadline()), 0);
   }
   const auto sum = with_type(what(), [&]<class T>(T*) { return as<T>().sum(); });
@@ -211,13 +238,14 @@ void record::assign(generation now, std::string_view value) {
   // A budget counts a record's room, and verdicts in logs rest on that count.
   const auto most_room = fork_budget::active() != nullptr ? 2 * value.size() + 129 : value.size() / 4 * 5 + 24;
   const auto fits = [&](std::size_t room) { return value.size() <= room && room <= most_room; };
-  if (what() != kind::string || !is_value_writable(now) || !fits(string().value_room)) {
+  if (what() != kind::string || !is_value_writable(now) || !fits(string_room())) {
     *this = record{now, key(), value};
     return;
   }
-  copy_to(bytes() + block_->key_bytes, value);
-  string().value_bytes = static_cast<std::uint32_t>(value.size());
-  string().sum = words_sum(value);
+  copy_to(bytes() + key_bytes(), value);
+  set_string_bytes(value.size());
+  if (!block_->is_short)
+    string().sum = words_sum(value);
   block_->is_raw = false;
   if (block_->has_deadline)
     deadline_place() = 0;
@@ -225,43 +253,42 @@ void record::assign(generation now, std::string_view value) {
 
 void record::append(generation now, std::string_view suffix) {
   const auto size = value().size() + suffix.size();
-  if (!is_value_writable(now) || size > string().value_room)
+  if (!is_value_writable(now) || size > string_room())
     *this = with_room(now, key(), room_for_growing(size));
-  append_in_room(suffix);
+  write_in_room(string_bytes(), suffix);
   block_->is_raw = true;
 }
 
 void record::extend(generation now, std::string_view suffix, std::size_t room) {
-  if (const auto size = value().size() + suffix.size(); size > string().value_room)
+  if (const auto size = value().size() + suffix.size(); size > string_room())
     *this = with_room(now, key(), std::max(size, room));
-  append_in_room(suffix);
-}
-
-void record::append_in_room(std::string_view suffix) {
-  const auto old = value();
-  const auto whole = old.size() / 8 * 8; // From here on words change.
-  const auto sum = string().sum - words_sum(old.substr(whole), whole / 8);
-  copy_to(bytes() + block_->key_bytes + old.size(), suffix);
-  string().value_bytes = static_cast<std::uint32_t>(old.size() + suffix.size());
-  string().sum = sum + words_sum(value().substr(whole), whole / 8);
+  write_in_room(string_bytes(), suffix);
 }
 
 void record::write(generation now, std::size_t at, std::string_view part) {
   const auto old = value().size();
   const auto size = std::max(old, at + part.size());
-  if (!is_value_writable(now) || size > string().value_room)
+  if (!is_value_writable(now) || size > string_room())
     *this = with_room(now, key(), old == 0 || size == old ? size : room_for_growing(size));
+  write_in_room(at, part);
+  block_->is_raw = true;
+}
+
+void record::write_in_room(std::size_t at, std::string_view part) {
+  const auto old = value().size();
+  const auto size = std::max(old, at + part.size());
   const auto first = std::min(at, old) / 8 * 8; // Words change from here to `end`.
   const auto end = std::min((at + part.size() + 7) / 8 * 8, size);
   const auto words = [&] { return words_sum(value().substr(first, end - first), first / 8); };
-  const auto others = string().sum - words();
-  auto* const place = bytes() + block_->key_bytes;
+  if (!block_->is_short)
+    string().sum -= words();
+  auto* const place = bytes() + key_bytes();
   if (at > old)
     std::fill(place + old, place + at, '\0');
   copy_to(place + at, part);
-  string().value_bytes = static_cast<std::uint32_t>(size);
-  string().sum = others + words();
-  block_->is_raw = true;
+  set_string_bytes(size);
+  if (!block_->is_short)
+    string().sum += words();
 }
 
 record record::renamed(generation now, std::string_view key) const {

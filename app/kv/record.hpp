@@ -26,15 +26,24 @@ inline void prefetch_bytes(const void* from, std::size_t bytes) {
 }
 
 /// What a record begins with. Behind it lie the deadline, if it `has_deadline`, then of a string `string_part`, else
-/// the value itself, and at last the key and a string's bytes.
+/// the value itself, and at last the key and a string's bytes. A string that `is_short` has no `string_part`.
 struct record_block : counted {
   record_block(generation now, kind what, bool has_deadline, std::uint32_t key_bytes)
       : counted{now}, key_bytes{key_bytes}, what{what}, has_deadline{has_deadline} {}
-  std::uint32_t key_bytes;
+  struct short_sizes {
+    std::uint16_t key_bytes;
+    std::uint8_t value_bytes;
+    std::uint8_t value_room;
+  };
+  union {
+    std::uint32_t key_bytes;
+    short_sizes sizes; ///< If it `is_short`.
+  };
   kind what : 3;
   bool has_deadline : 1;         ///< There is room for one; most keys stay, and need none.
   bool is_raw : 1 = false;       ///< Of a string, see `record::is_raw`.
   bool has_outgrown : 1 = false; ///< Of a collection, see `record::has_outgrown`.
+  bool is_short : 1 = false;     ///< A string with little room keeps no sum. It is computed when needed.
   /// The `use_stamp`. It changes also while the record is shared, and during a move two appliers may share it.
   /// Relaxed order suffices: no other data depends on it, and the halves of two stamps make a valid one.
   std::atomic<std::uint8_t> use_high{0};
@@ -54,7 +63,7 @@ public:
 
   [[nodiscard]] generation made() const { return block_->made; }
   [[nodiscard]] kind what() const { return block_->what; }
-  [[nodiscard]] std::string_view key() const { return {bytes(), block_->key_bytes}; }
+  [[nodiscard]] std::string_view key() const { return {bytes(), key_bytes()}; }
   /// In milliseconds of log time; 0: it stays.
   [[nodiscard]] std::int64_t deadline() const { return block_->has_deadline ? deadline_place() : 0; }
   /// Returns the first deadline of a hash's fields; 0 if it has none, or is no hash.
@@ -66,8 +75,8 @@ public:
   /// Estimates its memory in constant time, with its place in a database. It follows from the content alone.
   /// Verdicts in logs depend on it, so a change of the estimate needs a feature level.
   [[nodiscard, gnu::always_inline]] std::uint64_t live_bytes() const {
-    return bytes_beside_key + block_->key_bytes + (deadline() != 0 ? bytes_of_deadline + block_->key_bytes : 0)
-        + (what() == kind::string ? string().value_bytes : live_bytes_of_elements());
+    return bytes_beside_key + key_bytes() + (deadline() != 0 ? bytes_of_deadline + key_bytes() : 0)
+        + (what() == kind::string ? string_bytes() : live_bytes_of_elements());
   }
 
   static constexpr std::uint64_t bytes_beside_key = 76;
@@ -90,7 +99,7 @@ public:
   /// way, and OBJECT ENCODING tells it. No snapshot does, as in Redis.
   [[nodiscard]] bool is_raw() const { return block_->is_raw; }
   /// Of a string.
-  [[nodiscard]] std::string_view value() const { return {bytes() + block_->key_bytes, string().value_bytes}; }
+  [[nodiscard]] std::string_view value() const { return {bytes() + key_bytes(), string_bytes()}; }
   /// The same bytes for any thread, for as long as it likes. While they are held, a write to the string copies it.
   [[nodiscard]] shared_bytes shared_value() const;
   /// Whether no trie, view or reply holds it. Then none ever will, since only an owner can add one.
@@ -152,15 +161,26 @@ private:
                                  bool gets_deadline = false) const;
 
   [[nodiscard]] bool is_value_writable(generation now) const;
-  void append_in_room(std::string_view suffix);
+  void write_in_room(std::size_t at, std::string_view part);
+  void set_string_bytes(std::size_t size);
+  [[nodiscard]] std::uint64_t string_sum() const;
 
   [[nodiscard]] std::int64_t& deadline_place() const { return *reinterpret_cast<std::int64_t*>(block_.get() + 1); }
   [[nodiscard]] char* part() const {
     return reinterpret_cast<char*>(block_.get() + 1) + (block_->has_deadline ? sizeof(std::int64_t) : 0);
   }
-  [[nodiscard]] std::size_t value_bytes() const { return what() == kind::string ? string().value_bytes : 0; }
+  [[nodiscard]] std::size_t key_bytes() const { return block_->is_short ? block_->sizes.key_bytes : block_->key_bytes; }
+  [[nodiscard]] std::size_t value_bytes() const { return what() == kind::string ? string_bytes() : 0; }
+  [[nodiscard]] std::size_t string_bytes() const {
+    return block_->is_short ? block_->sizes.value_bytes : string().value_bytes;
+  }
+  [[nodiscard]] std::size_t string_room() const {
+    return block_->is_short ? block_->sizes.value_room : string().value_room;
+  }
   [[nodiscard]] string_part& string() const { return *reinterpret_cast<string_part*>(part()); }
   [[nodiscard]] char* bytes() const {
+    if (block_->is_short)
+      return part();
     return part() + (what() == kind::string ? sizeof(string_part) : part_bytes(what()));
   }
 
