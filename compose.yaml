@@ -13,8 +13,8 @@ x-node: &node
   mem_limit: 768m
   environment:
     TROUPE_PEERS: 1=one:7100,2=two:7100,3=three:7100
-    TROUPE_CLIENT: 0.0.0.0:6379
-    TROUPE_HTTP: 0.0.0.0:8080
+    TROUPE_CLIENT: "[::]:6379"
+    TROUPE_HTTP: "[::]:8080"
     TROUPE_INSECURE: "true"
     TROUPE_MAX_MEMORY: 256MiB
     TROUPE_SEGMENT_SIZE: 16MiB

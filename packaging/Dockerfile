@@ -5,7 +5,7 @@ WORKDIR /src
 COPY script/setup script/
 RUN script/setup --package
 COPY . .
-RUN cmake --preset package && cmake --build --preset package --target tarball \
+RUN script/build package tarball \
  && mkdir /opt/troupe && tar -xf build/package/troupe-*.tar.gz -C /opt/troupe --strip-components=1
 
 FROM debian:13-slim
@@ -21,5 +21,5 @@ VOLUME /var/lib/troupe
 EXPOSE 6379 7100 8080
 ENTRYPOINT ["troupe"]
 # A single node. It starts only with a password (TROUPE_REQUIREPASS), or with TROUPE_INSECURE=true.
-# Variables and a config file override these flags.
-CMD ["node", "--as-defaults", "--id=1", "--peers=1=127.0.0.1:7100", "--client=0.0.0.0:6379", "--data=/var/lib/troupe"]
+# Variables and a config file override these flags. [::] is IPv6 and IPv4, or IPv4 on a kernel without IPv6.
+CMD ["node", "--as-defaults", "--id=1", "--peers=1=127.0.0.1:7100", "--client=[::]:6379", "--data=/var/lib/troupe"]

@@ -175,9 +175,13 @@ std::variant<listening_sockets, std::string> listen_on(const endpoint& where) {
   // A port that is free on one address may be taken on the next.
   constexpr int most_free_ports_tried = 20;
   int unresolved = 0;
-  const auto addresses = without_doubles(to_addresses(find_addresses(where, AI_PASSIVE, unresolved)));
+  auto addresses = without_doubles(to_addresses(find_addresses(where, AI_PASSIVE, unresolved)));
   if (addresses.empty())
     return lookup_words(where, unresolved);
+  // [::] means both families. IPv4 gets its own socket, which also opens on a kernel without IPv6.
+  if (where.host == "::")
+    for (const auto& each : numeric_addresses({"0.0.0.0", where.port}))
+      addresses.push_back(each);
   auto opened = listen_at_all(addresses);
   for (int tried = 1; where.port == 0 && tried < most_free_ports_tried; ++tried) {
     const auto* fault = std::get_if<listen_fault>(&opened);

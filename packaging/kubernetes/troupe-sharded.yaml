@@ -22,6 +22,7 @@ kind: Service
 metadata:
   name: troupe
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector:
     app.kubernetes.io/name: troupe
   ports:
@@ -181,10 +182,10 @@ spec:
             - --peers=1=troupe-0.troupe-nodes:7100,2=troupe-1.troupe-nodes:7100,3=troupe-2.troupe-nodes:7100,4=troupe-3.troupe-nodes:7100,5=troupe-4.troupe-nodes:7100,6=troupe-5.troupe-nodes:7100
             - --sharded
             - --zone=$(ZONE)
-            - --cluster-client=0.0.0.0:6380
+            - --cluster-client=[::]:6380
             - --announce-client=$(POD_NAME).troupe-nodes:6379
-            - --client=0.0.0.0:6379
-            - --http=0.0.0.0:8080
+            - --client=[::]:6379
+            - --http=[::]:8080
             - --data=/var/lib/troupe
             - --tls-cert=/etc/troupe/certificates/$(POD_NAME).crt
             - --tls-key=/etc/troupe/certificates/$(POD_NAME).key

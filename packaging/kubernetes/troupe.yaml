@@ -21,6 +21,7 @@ kind: Service
 metadata:
   name: troupe
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector:
     app.kubernetes.io/name: troupe
   ports:
@@ -170,8 +171,8 @@ spec:
             - node
             - --stateful-set
             - --peers=1=troupe-0.troupe-nodes:7100,2=troupe-1.troupe-nodes:7100,3=troupe-2.troupe-nodes:7100
-            - --client=0.0.0.0:6379
-            - --http=0.0.0.0:8080
+            - --client=[::]:6379
+            - --http=[::]:8080
             - --data=/var/lib/troupe
             - --tls-cert=/etc/troupe/certificates/$(POD_NAME).crt
             - --tls-key=/etc/troupe/certificates/$(POD_NAME).key

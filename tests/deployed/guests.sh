@@ -20,7 +20,7 @@ make_guest() {
   echo "$recipe" >"$guest/recipe"
 }
 
-# boot SUITE SHARE DISK SCRIPT: boots, runs a script of inside/ as root, and powers off. SHARE is the guest's /share.
+# boot SUITE SHARE DISK SCRIPT [KERNEL-OPTION]: boots, runs a script of inside/ as root, and powers off. SHARE is the guest's /share.
 # The guest's clock counts instructions while it works, so a busy host causes no timeouts there.
 boot() {
   local guest=$systems/guest-$1 passed=$2/$4.passed
@@ -28,7 +28,7 @@ boot() {
   rm -f "$passed"
   timeout --foreground 2h qemu-system-x86_64 -accel tcg -icount shift=1 -cpu qemu64 -smp 1 -m 2048 \
     -nodefaults -nic none -display none -no-reboot -kernel "$guest/kernel" -initrd "$guest/initrd" \
-    -append "console=ttyS0 quiet panic=1 mitigations=off cryptomgr.notests init_on_alloc=0 systemd.setenv=JOB=$4" \
+    -append "console=ttyS0 quiet panic=1 mitigations=off cryptomgr.notests init_on_alloc=0 systemd.setenv=JOB=$4 ${5-}" \
     -drive "file=$3,format=raw,if=virtio,cache=unsafe" -serial "file:$2/$4.console" -serial stdio \
     -virtfs "local,path=$2,mount_tag=share,security_model=none" </dev/null
   [ -e "$passed" ] || fail "$4 failed. The guest's console is in $2/$4.console"

@@ -3,13 +3,24 @@
 import json
 import re
 import shutil
+import socket
 import subprocess
+from pathlib import Path
 
 import redis
 
 from support import PROGRAM, TOP, Case, enter_namespaces, main, run, until
 
 COMMAND = json.loads(re.findall(r"^CMD (.*)", (TOP / "packaging/Dockerfile").read_text(), re.MULTILINE)[0])
+# Stands in for a kernel without IPv6.
+NO_IPV6 = """#include <errno.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int socket(int family, int type, int protocol) {
+  return family == AF_INET6 ? (errno = EAFNOSUPPORT, -1) : syscall(SYS_socket, family, type, protocol);
+}
+"""
 
 
 class Image(Case):
@@ -18,6 +29,7 @@ class Image(Case):
         self.default, self.volume, self.log = self.dir / "default", self.dir / "volume", self.dir / "log"
         self.default.mkdir()
         self.volume.mkdir()
+        self.system = {}  # Variables that are not Troupe's.
 
     def start(self, command=COMMAND, **variables):
         words = [word.replace("/var/lib/troupe", str(self.default)) for word in command]
@@ -25,7 +37,7 @@ class Image(Case):
         with self.log.open("w") as log:
             node = self.enterContext(subprocess.Popen(
                 [PROGRAM, *words], cwd=self.default, stdout=log, stderr=log,
-                env={f"TROUPE_{name}": str(value) for name, value in variables.items()}))
+                env={f"TROUPE_{name}": str(value) for name, value in variables.items()} | self.system))
         self.addCleanup(node.kill)
         return node
 
@@ -42,6 +54,23 @@ class Image(Case):
     def kill(self):
         self.node.kill()
         self.node.wait()
+
+    def test_clients_of_both_families_are_served_and_keep_their_addresses(self):
+        if not Path("/proc/net/if_inet6").exists():
+            self.skipTest("it needs IPv6")
+        self.serve()
+        for host, shown in ("127.0.0.1", "127.0.0.1:"), ("::1", "[::1]:"):
+            client = self.enterContext(redis.Redis(host, password="secret"))
+            self.assertEqual(client.client_info()["addr"][:len(shown)], shown)
+            client.acl_setuser("ops")  # Only loopback may.
+
+    def test_it_starts_on_a_kernel_without_ipv6(self):
+        run("gcc", "-shared", "-fPIC", "-o", self.dir / "no_ipv6.so", "-x", "c", "-", input=NO_IPV6)
+        self.system = {"LD_PRELOAD": str(self.dir / "no_ipv6.so")}
+        self.assertTrue(self.serve(HTTP="[::]:8080").set("order", "paid"))
+        self.assertRaises(OSError, socket.create_connection, ("::1", 6379))
+        (self.dir / "node.toml").write_text('client = "[::]:6379"\n')
+        run(PROGRAM, "status", "--config", self.dir / "node.toml", env={"TROUPE_REQUIREPASS": "secret", **self.system})
 
     def test_the_data_are_where_the_variable_says(self):
         self.serve(DATA=self.volume).set("order", "paid")

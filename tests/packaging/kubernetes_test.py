@@ -136,6 +136,14 @@ class StatefulSet(Case):
             self.assertEqual(pod.exit_codes, [])
         self.await_voters(3)
 
+    def test_a_pod_serves_ipv6_too(self):
+        if not Path("/proc/net/if_inet6").exists():
+            self.skipTest("it needs IPv6")
+        self.assertNotIn("0.0.0.0", json.dumps([MANIFEST, SHARDED]))
+        self.start_all()
+        for port in 6379, 8080:
+            run("ip", "netns", "exec", self.pods[0].network, "bash", "-c", f": </dev/tcp/::1/{port}")
+
     def test_a_pod_that_lost_its_volume_comes_back(self):
         self.start_all()
         for _ in range(2):

@@ -9,7 +9,7 @@ std::string address_to_ask(const std::string& client) {
   auto address = parse_endpoint(client);
   if (!address || (address->host != "0.0.0.0" && address->host != "::"))
     return client;
-  address->host = address->host == "::" ? "::1" : "127.0.0.1";
+  address->host = "127.0.0.1";
   return to_string(*address);
 }
 

@@ -48,6 +48,9 @@ serves 6379
 prints hello redis-cli --user ops get greeting
 prints '^0$' redis-cli --user ops publish news hello
 
+step "it serves IPv6, too"
+prints hello docker exec -e REDISCLI_AUTH troupe redis-cli -h ::1 get greeting
+
 step "a verb and a node end on SIGTERM"
 docker run -d --name verb --network container:troupe -e TROUPE_REQUIREPASS troupe status --at 127.0.0.1:6379 --watch >/dev/null
 eventually prints leader docker logs verb
