@@ -6,9 +6,12 @@ project(troupe VERSION ${release_version} LANGUAGES CXX)
 
 # A project that takes Troupe in (FetchContent, add_subdirectory) gets the library: troupe::troupe, and troupe::stage if
 # it links that. Nothing here reaches that project's own targets.
-include(CMakeDependentOption)
 option(TROUPE_PROGRAM "Build the program" ${PROJECT_IS_TOP_LEVEL})
-cmake_dependent_option(TROUPE_TESTS "Build the tests (they start the program)" ${PROJECT_IS_TOP_LEVEL} TROUPE_PROGRAM OFF)
+set(has_tests_by_default OFF)
+if(PROJECT_IS_TOP_LEVEL AND TROUPE_PROGRAM)
+  set(has_tests_by_default ON)
+endif()
+option(TROUPE_TESTS "Build the tests; without the program, only those of Raft" ${has_tests_by_default})
 option(TROUPE_INSTALL "Install Troupe with the project" ${PROJECT_IS_TOP_LEVEL})
 
 set(CMAKE_CXX_STANDARD 20)
@@ -128,6 +131,7 @@ endif()
 
 if(TROUPE_TESTS)
   find_package(doctest REQUIRED)
+  find_package(nlohmann_json REQUIRED)
   enable_testing()
   add_subdirectory(tests)
 endif()

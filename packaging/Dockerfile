@@ -3,6 +3,7 @@
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY script/setup script/
+COPY script/without-services script/without-services/
 RUN script/setup --package
 COPY . .
 RUN script/build package tarball \

@@ -13,6 +13,11 @@ set_source_files_properties(
   cores/members_test.cpp embedding/members_test.cpp stories/partitions.cpp stories/swarm.cpp stories/stage_clock_checker.cpp
   embedding/durable_peer_test.cpp sharded/stored_level.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
+# These need app/, so a build without the program leaves them out. Each compiles alone, so both builds share the units.
+set(tests_with_app embedding/members_test.cpp embedding/tls_test.cpp stories/copies_of_disks.cpp)
+list(TRANSFORM tests_with_app PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+set_source_files_properties(${tests_with_app} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
 # The start of every test program, and what nearly every test includes, parsed once.
 add_library(troupe_tests_main OBJECT support/main.cpp)
 target_link_libraries(troupe_tests_main PRIVATE doctest::doctest)
@@ -26,6 +31,9 @@ function(troupe_tests name)
   cmake_parse_arguments(arg "CAF" "" "LINK;LABELS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${name}/*.cpp ${name}/*/*_tests.cpp)
   list(FILTER sources EXCLUDE REGEX "_shim\\.cpp$") # Loaded into the program under test, not into the tests.
+  if(NOT TROUPE_PROGRAM)
+    list(REMOVE_ITEM sources ${tests_with_app})
+  endif()
   if(NOT sources)
     return()
   endif()
@@ -75,6 +83,38 @@ if(TARGET persistence_tests)
   target_compile_definitions(persistence_tests PRIVATE TROUPE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/persistence/golden")
   target_link_libraries(persistence_tests PRIVATE ${CMAKE_DL_LIBS}) # failing_calls.cpp passes system calls on.
 endif()
+troupe_tests(loop CAF LINK troupe_actors)
+troupe_tests(links CAF LINK troupe_actors)
+troupe_tests(peer LINK troupe_cores)
+if(TROUPE_PROGRAM)
+  troupe_tests(embedding CAF LINK troupe_app_reporting troupe_app_cli CAF::io) # The program's parts make certificates.
+else()
+  troupe_tests(embedding CAF LINK troupe_actors CAF::io)
+  set_source_files_properties(embedding/durable_peer_test.cpp PROPERTIES COMPILE_DEFINITIONS TROUPE_WITHOUT_APP)
+endif()
+if(TARGET troupe_stage)
+  # The course's harness and what else stories stand on.
+  file(GLOB support CONFIGURE_DEPENDS support/*.cpp)
+  list(REMOVE_ITEM support ${CMAKE_CURRENT_SOURCE_DIR}/support/main.cpp)
+  add_library(troupe_story_support STATIC ${support})
+  target_link_libraries(troupe_story_support PUBLIC troupe_stage doctest::doctest)
+  target_precompile_headers(troupe_story_support REUSE_FROM troupe_actors)
+  troupe_cold(troupe_story_support)
+  troupe_tests(scripted CAF LINK troupe_stage_scripted troupe_stage)
+  set_target_properties(failover_test PROPERTIES EXCLUDE_FROM_ALL OFF) # The suite `manual` runs it.
+  troupe_tests(shards CAF LINK troupe_story_support)
+  troupe_tests(stories CAF LINK troupe_story_support)
+  target_compile_definitions(stories_tests PRIVATE TROUPE_SCENARIOS="${PROJECT_SOURCE_DIR}/stage/scenarios")
+endif()
+add_subdirectory(examples)
+
+# `script/test raft` chooses from the suites above. Those below need app/.
+if(NOT TROUPE_PROGRAM)
+  return()
+endif()
+# What an operator is promised of copied disks is held against what happened.
+target_sources(stories_tests PRIVATE ${PROJECT_SOURCE_DIR}/app/cli/recover/judgement.cpp)
+set_source_files_properties(${PROJECT_SOURCE_DIR}/app/cli/recover/judgement.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(TARGET troupe_app_cli)
   troupe_tests(app LINK troupe_app_cli troupe_persistence)
   target_compile_definitions(app_tests PRIVATE TROUPE_DOCS="${PROJECT_SOURCE_DIR}/docs")
@@ -97,10 +137,6 @@ if(TARGET troupe_app_cli)
   add_executable(memory_bench EXCLUDE_FROM_ALL bench/memory_bench.cpp)
   target_link_libraries(memory_bench PRIVATE troupe_app_cli)
 endif()
-troupe_tests(loop CAF LINK troupe_actors)
-troupe_tests(links CAF LINK troupe_actors)
-troupe_tests(peer LINK troupe_cores)
-troupe_tests(embedding CAF LINK troupe_app_reporting troupe_app_cli CAF::io) # The program's parts make certificates.
 troupe_tests(library CAF LINK troupe_stage troupe_app_reporting troupe_client CAF::io)
 set_source_files_properties(library/advice_test.cpp PROPERTIES COMPILE_DEFINITIONS TROUPE_SOURCES="${PROJECT_SOURCE_DIR}")
 set_source_files_properties(library/backup_test.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
@@ -122,23 +158,6 @@ target_precompile_headers(typed_requests REUSE_FROM troupe_actors)
 # By hand, too: ninja -C build/release idle_peers && build/release/bin/idle_peers
 add_executable(idle_peers EXCLUDE_FROM_ALL bench/idle_peers.cpp)
 target_link_libraries(idle_peers PRIVATE troupe_actors)
-if(TARGET troupe_stage)
-  # The course's harness and what else stories stand on.
-  file(GLOB support CONFIGURE_DEPENDS support/*.cpp)
-  list(REMOVE_ITEM support ${CMAKE_CURRENT_SOURCE_DIR}/support/main.cpp)
-  add_library(troupe_story_support STATIC ${support})
-  target_link_libraries(troupe_story_support PUBLIC troupe_stage doctest::doctest)
-  target_precompile_headers(troupe_story_support REUSE_FROM troupe_actors)
-  troupe_cold(troupe_story_support)
-  troupe_tests(scripted CAF LINK troupe_stage_scripted troupe_stage)
-  set_target_properties(failover_test PROPERTIES EXCLUDE_FROM_ALL OFF) # The suite `manual` runs it.
-  troupe_tests(shards CAF LINK troupe_story_support)
-  troupe_tests(stories CAF LINK troupe_story_support)
-  # What an operator is promised of copied disks is held against what happened.
-  target_sources(stories_tests PRIVATE ${PROJECT_SOURCE_DIR}/app/cli/recover/judgement.cpp)
-  set_source_files_properties(${PROJECT_SOURCE_DIR}/app/cli/recover/judgement.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
-  target_compile_definitions(stories_tests PRIVATE TROUPE_SCENARIOS="${PROJECT_SOURCE_DIR}/stage/scenarios")
-endif()
 if(TARGET troupe)
   troupe_tests(labs CAF LINK troupe_story_support troupe_app)
   troupe_tests(distance CAF LINK troupe_story_support troupe_app)
@@ -180,7 +199,6 @@ if(TARGET troupe)
                                "commands that never end" "clients that vanish" "a client that ends its input"
                                "a client that sends its whole pipeline")
   troupe_tests_with_io_threads(security "large values and pipelines pass TLS" "SIGHUP replaces the CA")
-  add_subdirectory(examples)
   add_subdirectory(programs)
   add_subdirectory(packaging)
   add_subdirectory(http)
@@ -199,6 +217,8 @@ troupe_script_test("script/compare and script/growth refuse what makes no sense,
                    python3 ${CMAKE_CURRENT_SOURCE_DIR}/scripts/measuring_test.py)
 troupe_script_test("script/test and CI count, cut off and rotate their checks, and compilers fit into the memory"
                    /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts/checks_test.py)
+troupe_script_test("A clone keeps its line ends, script/setup enables no service, and Raft builds without the program"
+                   /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/scripts/setup_test.py)
 troupe_script_test("CMake finds only CAF 0.17, and names another version"
                    bash ${CMAKE_CURRENT_SOURCE_DIR}/scripts/caf_version.sh ${PROJECT_SOURCE_DIR}/cmake)
 

@@ -9,6 +9,10 @@ function(troupe_suite_needs name)
 endfunction()
 
 # `troupe_tests` adds each doctest program to its suite. These suites have none, or need more.
+troupe_suite_needs(scripted kv_test)
+if(NOT TROUPE_PROGRAM)
+  return()
+endif()
 foreach(name packaging modes full)
   troupe_suite_needs(${name} troupe)
 endforeach()
@@ -16,7 +20,6 @@ troupe_suite_needs(migration troupe disk_shim lock_server lock_server_1 lock_cli
 troupe_suite_needs(http troupe disk_shim)
 troupe_suite_needs(browser troupe disk_shim)
 troupe_suite_needs(manual lock_server lock_client troupe raft_peer replicated_counter failover_test kv_server kv_client)
-troupe_suite_needs(scripted kv_test)
 troupe_suite_needs(examples examples_tests)
 troupe_suite_needs(installed troupe troupe_library troupe_stage_library troupe_http_library)
 troupe_suite_needs(released suite_installed process_tests)

@@ -36,20 +36,12 @@ def is_installed(package: str) -> bool:
 
 
 def install(packages: list[str]) -> None:
-    """Debian's packages, if they are missing."""
+    """Debian's packages, if they are missing. Their services stay off."""
     missing = [package for package in packages if not is_installed(package)]
     if not missing:
         return
-    command = ["apt-get", "install", "-y", "-qq", "--no-install-recommends", *missing]
-    if os.geteuid() != 0:
-        if not shutil.which("sudo"):
-            raise Impossible(f"{' '.join(missing)}: not installed, and this is neither root nor has it sudo")
-        command = ["sudo", *command]
     say(f"installing {' '.join(missing)}")
-    done = subprocess.run(command, env={**os.environ, "DEBIAN_FRONTEND": "noninteractive"},
-                          capture_output=True, text=True)
-    if done.returncode != 0:
-        raise Impossible(f"{' '.join(missing)}: cannot be installed: {done.stderr.strip().splitlines()[-1:]}")
+    run_step([f"{TOP}/script/setup", "--only", *missing], TOP)
 
 
 def given_program(variable: str, target: str) -> str:

@@ -7,12 +7,19 @@
 with_server='clients|process|programs|hosts|redis|migration|modes|security|health|http|browser|native_client|sharded'
 with_sockets="$with_server|loop|links|embedding|library|examples|packaging|manual"
 only_deeper='installed|released|full'
+of_raft=(cores peer persistence stories scripted links embedding) # These also build without app/.
 
 cores=$(nproc)
 side_by_side=$((4 * cores > 16 ? 16 : 4 * cores)) # Tests of real nodes mostly wait.
 
 virtual_time() { run release "$cores" -LE "^($with_sockets|$only_deeper)\$"; }
 real_processes() { run release "$side_by_side" -L "^($with_sockets)\$"; }
+
+raft_suites() {
+  phase "setup for Raft" setup --raft-test || return
+  phase "build for Raft" build release -DTROUPE_PROGRAM=OFF "${of_raft[@]/#/suite_}" || return
+  phase "suites of Raft" run release "$cores" -L "^($(IFS='|'; echo "${of_raft[*]}"))\$"
+}
 
 # build_suites [REGEX]: builds what the matching suites need (tests/suites.cmake), or else everything.
 build_suites() {

@@ -1,6 +1,15 @@
 # The examples for actors, built from this tree. tests/installed also builds them as their users do.
-find_package(SQLite3 REQUIRED)
 set(examples ${PROJECT_SOURCE_DIR}/examples)
+add_executable(kv_test ${examples}/kv_service/lab_3_test.cpp)
+target_link_libraries(kv_test PRIVATE troupe_stage_scripted troupe_stage doctest::doctest)
+target_precompile_headers(kv_test REUSE_FROM troupe_actors)
+troupe_cold(kv_test)
+doctest_discover_tests(kv_test TEST_PREFIX "kv_service " PROPERTIES TIMEOUT 900 LABELS scripted)
+if(NOT TROUPE_PROGRAM)
+  return()
+endif()
+
+find_package(SQLite3 REQUIRED)
 add_executable(replicated_counter ${examples}/replicated_counter/counter.cpp)
 add_executable(lock_server ${examples}/locks/lock_server.cpp)
 add_executable(lock_server_1 ${examples}/locks/lock_server.cpp)
@@ -10,17 +19,15 @@ add_executable(sql_node ${examples}/sqlite/main.cpp ${examples}/sqlite/database.
 add_executable(bank_branches ${examples}/bank/bank.cpp ${examples}/bank/branches.cpp)
 add_executable(kv_server ${examples}/kv_service/server.cpp)
 add_executable(kv_client ${examples}/kv_service/client.cpp)
-add_executable(kv_test ${examples}/kv_service/lab_3_test.cpp)
 target_link_libraries(kv_server PRIVATE troupe_actors CAF::io)
 target_link_libraries(kv_client PRIVATE CAF::io)
-target_link_libraries(kv_test PRIVATE troupe_stage_scripted troupe_stage doctest::doctest)
 target_link_libraries(bank_branches PRIVATE troupe_actors)
 target_link_libraries(replicated_counter PRIVATE troupe_actors)
 target_link_libraries(lock_server PRIVATE troupe_app_reporting CAF::io)
 target_link_libraries(lock_server_1 PRIVATE troupe_app_reporting CAF::io)
 target_link_libraries(lock_client PRIVATE CAF::io)
 target_link_libraries(sql_node PRIVATE troupe_actors SQLite::SQLite3)
-foreach(name replicated_counter lock_server lock_server_1 kv_server kv_test)
+foreach(name replicated_counter lock_server lock_server_1 kv_server)
   target_precompile_headers(${name} REUSE_FROM troupe_actors)
 endforeach()
 
@@ -31,14 +38,18 @@ target_compile_definitions(examples_tests PRIVATE TROUPE_EXAMPLES="$<TARGET_FILE
                                                   TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>")
 add_dependencies(examples_tests raft_peer replicated_counter troupe lock_server lock_server_1 lock_client sql_node bank_branches disk_shim
                  kv_server kv_client)
-foreach(name replicated_counter lock_server lock_server_1 lock_client sql_node bank_branches kv_server kv_client kv_test examples_tests)
+foreach(name replicated_counter lock_server lock_server_1 lock_client sql_node bank_branches kv_server kv_client examples_tests)
   troupe_cold(${name})
 endforeach()
 doctest_discover_tests(examples_tests PROPERTIES TIMEOUT 900 LABELS examples
                        SKIP_REGULAR_EXPRESSION "skipped: this test needs")
-doctest_discover_tests(kv_test TEST_PREFIX "kv_service " PROPERTIES TIMEOUT 900 LABELS scripted)
 
 set(name "The lock service upgrades host by host, and can be seen into")
 add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env TROUPE_PROGRAM=$<TARGET_FILE:troupe>
          PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/migration /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
 set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS examples)
+
+set(name "script/demo raft compares what the peers applied, names failures, and leaves nothing behind")
+add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/packaging
+         /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/raft_demo_test.py $<TARGET_FILE:raft_peer>)
+set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS examples SKIP_REGULAR_EXPRESSION "skipped: this test needs")

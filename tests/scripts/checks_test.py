@@ -18,6 +18,9 @@ foreach(label cores loop process installed full)
   set_tests_properties(${label} PROPERTIES LABELS ${label})
   add_custom_target(suite_${label} ALL touch built-${label})
 endforeach()
+foreach(target raft_peer suite_peer suite_persistence suite_stories suite_scripted suite_links suite_embedding)
+  add_custom_target(${target})
+endforeach()
 """
 
 
@@ -28,6 +31,8 @@ class Scripts(unittest.TestCase):
             shutil.copytree(ROOT / folder, self.tree / folder)
         for name in "setup", "lint", "check":
             self.write(f"script/{name}", f"#!/bin/sh\ntest ! -e broken-{name}\n")
+        self.write("examples/raft_peer/demo.sh", '#!/bin/sh\necho "peers on $2"; test ! -e broken-demo\n')
+        (self.tree / "examples/raft_peer/demo.sh").chmod(0o755)
         self.write("CMakeLists.txt", PROJECT)
         uses = [{"name": "release", "configurePreset": "release"}]
         self.write("CMakePresets.json", json.dumps({
@@ -79,6 +84,24 @@ class Scripts(unittest.TestCase):
         self.call("script/test", "-LE", "loop")
         self.assertEqual(len(built()), 5)
 
+    def test_the_quick_commands_build_only_for_raft(self):
+        self.assertIn("peers on 7301", self.call("script/demo", "raft"))
+        self.assertIn("peers on 9000", self.call("script/demo", "raft", "9000"))
+        for words in ["--once"], ["0"], ["65534"], ["7301", "7302"]:
+            self.assertIn("usage: script/demo raft", self.call("script/demo", "raft", *words, code=2))
+        self.write("broken-process")
+        self.require_count(self.call("script/test", "raft"), "1 passed, 0 failed")
+        self.assertEqual([path.name for path in self.tree.glob("build/release/built-*")], ["built-cores"])
+        self.write("broken-cores")
+        self.require_count(self.call("script/test", "raft", code=1), "0 passed, 1 failed")
+
+    def test_ci_runs_the_quick_commands(self):
+        self.set_checks(other=":")
+        self.write("broken-demo")
+        self.write("broken-cores")
+        output = self.call(".ci/run", code=1)
+        self.assertIn("== failed in demo of Raft: script/demo raft\n== failed in suites of Raft: cores", output)
+
     def test_labs_refuses_a_typo_before_it_installs(self):
         self.write("broken-setup")
         self.write("tests/stories/course_2a.cpp", 'TEST_CASE("2A-1: one")')
@@ -100,7 +123,7 @@ class Scripts(unittest.TestCase):
         self.set_checks(fails="as_test false", crashes="kill -KILL $$", passes="as_test true")
         self.write("broken-process")
         self.write("broken-check")
-        self.require_count(self.call(".ci/run", code=1), "4 passed, 4 failed")
+        self.require_count(self.call(".ci/run", code=1), "6 passed, 4 failed")
 
     def test_ci_cuts_a_check_off_with_its_processes(self):
         os.mkfifo(self.tree / "held")
@@ -112,7 +135,7 @@ class Scripts(unittest.TestCase):
             if "== endless" in output and select.select([held], [], [], 10)[0]:
                 break
         self.assertIn("skipped: endless, which was cut off\n== skipped: late, for which no time was left", output)
-        self.require_count(output, "5 passed, 0 failed")
+        self.require_count(output, "7 passed, 0 failed")
         self.assertEqual(os.read(held, 1), b"")  # This raises while a writer is left.
 
     def test_a_failure_before_the_cut_counts(self):
@@ -124,7 +147,7 @@ class Scripts(unittest.TestCase):
             if ": endless" in (output := self.call(".ci/run", code=None, CI_SECONDS=str(seconds))):
                 break
         self.assertIn("slow, which was cut off\n== failed in slow: full", output)
-        self.require_count(output, "5 passed, 1 failed")
+        self.require_count(output, "7 passed, 1 failed")
 
     def test_each_commit_begins_with_another_check(self):
         self.set_checks(a=":", b=":", c=":")
@@ -139,7 +162,7 @@ class Scripts(unittest.TestCase):
         for seconds in "0", "4200":
             output = self.call(".ci/run", code=1, CI_SECONDS=seconds)
             self.assertIn("== failed in redis-7.2", output)
-            self.require_count(output, "5 passed, 1 failed")
+            self.require_count(output, "7 passed, 1 failed")
 
     def test_the_comparison_is_skipped_only_without_micromamba(self):
         programs = self.tree / "bin"

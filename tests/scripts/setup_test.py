@@ -1,0 +1,140 @@
+"""Tests a newcomer's first steps: the clone, script/setup, and the build without the program. Nothing is installed."""
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+
+# Stands in for apt. It runs what debhelper writes into a server's package, with Debian's helpers and a root of its own.
+APT = """#!/bin/sh -e
+echo "$*" >>"$DPKG_ROOT/calls"
+[ "$1" = install ] || exit 0
+PATH=/usr/sbin:/usr/bin
+for word; do case $word in DPkg::Path=*) PATH=${word#*=} ;; esac; done
+export DPKG_MAINTSCRIPT_PACKAGE=sample
+update-rc.d sample defaults
+if deb-systemd-helper --quiet was-enabled sample.service; then deb-systemd-helper enable sample.service; fi
+command -v invoke-rc.d >"$DPKG_ROOT/starters"
+command -v deb-systemd-invoke >>"$DPKG_ROOT/starters"
+"""
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.dir = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def write(self, name, text):
+        (self.dir / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.dir / name).write_text(text)
+        (self.dir / name).chmod(0o755)
+
+    def call(self, *words, code=0, **variables):
+        done = subprocess.run(words, cwd=self.dir, env={"PATH": f"{self.dir}/bin:{os.environ['PATH']}", **variables},
+                              text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=600)
+        self.assertEqual(done.returncode, code, done.stdout)
+        return done.stdout
+
+
+@unittest.skipUnless(shutil.which("deb-systemd-helper") and not os.path.exists("/etc/insserv.conf"),
+                     "it needs Debian, without insserv")
+class Setup(Case):
+    def setUp(self):
+        super().setUp()
+        shutil.copytree(ROOT / "script", self.dir / "script")
+        self.write("bin/apt-get", APT)
+        self.write("bin/dpkg-query", "#!/bin/sh\nexit 1\n")
+        self.write("bin/id", "#!/bin/sh\necho 1000\n")
+        self.write("bin/sudo", '#!/bin/sh\nexec "$@"\n')
+        self.write("lib/systemd/system/sample.service", "[Install]\nWantedBy=multi-user.target\n")
+        self.write("etc/init.d/sample",
+                   "### BEGIN INIT INFO\n# Default-Start: 2\n# Default-Stop: 0\n### END INIT INFO\n")
+
+    def install(self, *words, **options):
+        return self.call(*words, DPKG_ROOT=str(self.dir), **options)
+
+    def enabled(self):
+        return sorted(path.name for each in ("etc/rc2.d/S*", "etc/systemd/*/*.wants/*") for path in self.dir.glob(each))
+
+    def require_no_start(self):
+        for starter in (self.dir / "starters").read_text().splitlines():
+            self.assertEqual(pathlib.Path(starter).parent, self.dir / "script/without-services")
+            self.assertEqual(self.install(starter, "sample", "start"), "")
+
+    def test_a_new_service_stays_off_also_after_an_upgrade(self):
+        self.install("script/setup", "--test")
+        self.require_no_start()
+        self.assertEqual(self.enabled(), [])
+        self.install("apt-get", "install", "sample")
+        self.assertEqual(self.enabled(), [])
+
+    def test_an_enabled_service_stays_enabled(self):
+        self.install("apt-get", "install", "sample")
+        self.install("script/setup", "--only", "sample")
+        self.assertEqual(self.enabled(), ["S01sample", "sample.service"])
+
+    def test_measurements_install_in_the_same_way(self):
+        self.install(sys.executable, "-Bc", "from measuring import preparing; preparing.install(['sample'])",
+                     PYTHONPATH="script")
+        self.require_no_start()
+        self.assertEqual(self.enabled(), [])
+
+    def test_nothing_is_installed_if_the_stand_ins_cannot_run(self):
+        (self.dir / "script/without-services/invoke-rc.d").chmod(0o644)
+        self.assertIn("would start their services", self.install("script/setup", code=1))
+        self.assertFalse((self.dir / "calls").exists())
+
+    def test_raft_gets_no_package_of_the_server(self):
+        for choice in "--raft", "--raft-test":
+            self.install("script/setup", choice)
+        self.assertNotRegex((self.dir / "calls").read_text(), "redis|lua|boost|cli11|toml|chromium|npm|python")
+
+
+class Build(Case):
+    def compiles(self, *options, targets):
+        self.call("cmake", "-S", ROOT, "-B", "build", "--preset", "release", *options)
+        return {line for line in self.call("ninja", "-C", "build", "-t", "commands", *targets).splitlines()
+                if " -c " in line}
+
+    def test_raft_builds_without_the_program_and_shares_its_objects(self):
+        suites = re.search(r"of_raft=\((.*?)\)", (ROOT / "script/testing/checks.sh").read_text())[1].split()
+        targets = ["raft_peer", *(f"suite_{each}" for each in suites)]
+
+        def units():
+            return {path: path.read_text() for path in self.dir.glob("build/**/Unity/*")}
+
+        def hidden(value):
+            return [f"-DCMAKE_DISABLE_FIND_PACKAGE_{each}={value}"
+                    for each in ("Boost", "CLI11", "tomlplusplus", "LUA51", "SQLite3")]
+
+        raft = self.compiles("-DTROUPE_PROGRAM=OFF", *hidden("ON"), targets=targets)
+        raft_units = units()
+        self.assertEqual([each for each in (*raft, *raft_units.values()) if f"{ROOT}/app/" in each], [])
+        whole = self.compiles(*hidden("OFF"), targets=["troupe", *targets])
+        self.assertEqual([each.split("/")[-1] for each in raft - whole], ["durable_peer_test.cpp"])
+        self.assertEqual(dict(raft_units.items() - units().items()), {})
+
+    def test_the_image_builds_with_as_many_compilers_as_fit(self):
+        self.assertRegex((ROOT / "packaging/Dockerfile").read_text(), r"\nRUN script/build package ")
+
+
+class Clone(Case):
+    def test_git_converts_no_line_ends(self):
+        files = {"script": b"#!/bin/sh\n", "recording": b"+OK\r\n"}
+        self.call("git", "init", "origin")
+        shutil.copy(ROOT / ".gitattributes", self.dir / "origin")
+        for name, content in files.items():
+            (self.dir / "origin" / name).write_bytes(content)
+        git = ["git", "-c", "core.autocrlf=true", "-c", "user.name=test", "-c", "user.email=test@localhost"]
+        self.call(*git, "-C", "origin", "add", ".")
+        self.call(*git, "-C", "origin", "commit", "-m", "All")
+        self.call(*git, "clone", "origin", "clone")
+        self.assertEqual({name: (self.dir / "clone" / name).read_bytes() for name in files}, files)
+
+
+if __name__ == "__main__":
+    unittest.main()
