@@ -20,12 +20,13 @@ public:
                                                                                 == peer_options{}.state_hash_entries} {}
 
   /// Followers measure their hashes, too. So a new leader knows when the next one may come.
+  /// The waits do not add up, because a follower or a replay does not set the pace.
   void handle(const applied& report, instant now) {
     applied_ = report.up_to;
     if (report.hashed && report.hashed->index > newest_.index)
       newest_ = *report.hashed;
     if (is_paced_ && report.hashing_took > duration::zero())
-      allowed_at_ = std::max(allowed_at_, now) + (time_share - 1) * report.hashing_took;
+      allowed_at_ = std::max(allowed_at_, now + (time_share - 1) * report.hashing_took);
   }
 
   /// Returns whether the leader of `term` is to propose a hash now. It then calls `note_proposal`.

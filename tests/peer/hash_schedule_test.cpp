@@ -128,6 +128,13 @@ TEST_CASE("A leader proposes no checksum before it knows how long its last one t
   CHECK(hashes.is_postponed());
 }
 
+TEST_CASE("A new leader owes no time for the checksums that it has replayed") {
+  hash_schedule hashes{{}, true};
+  for (int i = 0; i < 100; ++i)
+    hashes.handle(applied{.group = {}, .up_to = {}, .hashing_took = 40ms}, {});
+  CHECK(hashes.is_due(term_number{2}, instant{2s}));
+}
+
 TEST_CASE("The applier reports the time of a checksum apart from that of the commands around it") {
   instant now{};
   applier_core core{peer_id{1}, {}, std::make_shared<timed_machine>(now), 10, highest_feature_level};
