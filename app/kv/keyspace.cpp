@@ -6,6 +6,7 @@
 #include "messages/mutant_names.hpp"
 
 #include <algorithm>
+#include <deque>
 
 namespace troupe::kv {
 
@@ -35,17 +36,17 @@ struct timed_record {
 };
 
 /// Makes a row of deadlines. One sort is much cheaper than a search for each place.
-sequence sorted_deadlines(generation now, std::vector<timed_record> all) {
+sequence sorted_deadlines(generation now, std::deque<timed_record> all) {
   constexpr std::size_t prefetched = 16;
   std::ranges::sort(all, [](const timed_record& a, const timed_record& b) {
     return a.deadline != b.deadline ? a.deadline < b.deadline : a.entry.key() < b.entry.key();
   });
-  std::size_t at = 0;
   std::string item;
   return sequence::of(now, all.size(), [&]() -> std::string_view {
-    if (at + prefetched < all.size())
-      all[at + prefetched].entry.prefetch();
-    const auto next = std::move(all[at++]); // Releases the record while it is in the cache.
+    if (prefetched < all.size())
+      all[prefetched].entry.prefetch();
+    const auto next = std::move(all.front()); // Releases the record while it is in the cache.
+    all.pop_front();
     item.clear();
     append_ordered(item, next.deadline);
     return item += next.entry.key();
@@ -226,8 +227,8 @@ void keyspace::add_deadline(std::int64_t deadline, std::string_view key) {
 }
 
 void keyspace::list_deadlines() {
-  std::vector<timed_record> of_keys;
-  std::vector<timed_record> of_fields;
+  std::deque<timed_record> of_keys;
+  std::deque<timed_record> of_fields;
   keys_.walk_from(0, [&](std::uint64_t, const record& each, bool) {
     if (const auto deadline = static_cast<std::uint64_t>(each.deadline()); deadline != 0) {
       of_keys.push_back({deadline, each});
