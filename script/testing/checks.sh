@@ -16,9 +16,12 @@ virtual_time() { run release "$cores" -LE "^($with_sockets|$only_deeper)\$"; }
 real_processes() { run release "$side_by_side" -L "^($with_sockets)\$"; }
 
 raft_suites() {
+  local labels
+  labels="^($(IFS='|'; echo "${of_raft[*]}"))\$"
   phase "setup for Raft" setup --raft-test || return
   phase "build for Raft" build release -DTROUPE_PROGRAM=OFF "${of_raft[@]/#/suite_}" || return
-  phase "suites of Raft" run release "$cores" -L "^($(IFS='|'; echo "${of_raft[*]}"))\$"
+  phase "Raft in virtual time" run release "$cores" -L "$labels" -LE "^($with_sockets)\$"
+  phase "Raft on real sockets" run release "$side_by_side" -L "$labels" -L "^($with_sockets)\$"
 }
 
 # build_suites [REGEX]: builds what the matching suites need (tests/suites.cmake), or else everything.

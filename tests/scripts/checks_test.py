@@ -18,6 +18,7 @@ foreach(label cores loop process installed full)
   set_tests_properties(${label} PROPERTIES LABELS ${label})
   add_custom_target(suite_${label} ALL touch built-${label})
 endforeach()
+set_property(TEST loop APPEND PROPERTY LABELS links)
 foreach(target raft_peer suite_peer suite_persistence suite_stories suite_scripted suite_links suite_embedding)
   add_custom_target(${target})
 endforeach()
@@ -90,17 +91,17 @@ class Scripts(unittest.TestCase):
         for words in ["--once"], ["0"], ["65534"], ["7301", "7302"]:
             self.assertIn("usage: script/demo raft", self.call("script/demo", "raft", *words, code=2))
         self.write("broken-process")
-        self.require_count(self.call("script/test", "raft"), "1 passed, 0 failed")
+        self.require_count(self.call("script/test", "raft"), "2 passed, 0 failed")
         self.assertEqual([path.name for path in self.tree.glob("build/release/built-*")], ["built-cores"])
         self.write("broken-cores")
-        self.require_count(self.call("script/test", "raft", code=1), "0 passed, 1 failed")
+        self.require_count(self.call("script/test", "raft", code=1), "1 passed, 1 failed")
 
     def test_ci_runs_the_quick_commands(self):
         self.set_checks(other=":")
         self.write("broken-demo")
         self.write("broken-cores")
         output = self.call(".ci/run", code=1)
-        self.assertIn("== failed in demo of Raft: script/demo raft\n== failed in suites of Raft: cores", output)
+        self.assertIn("== failed in demo of Raft: script/demo raft\n== failed in Raft in virtual time: cores", output)
 
     def test_labs_refuses_a_typo_before_it_installs(self):
         self.write("broken-setup")
@@ -123,7 +124,7 @@ class Scripts(unittest.TestCase):
         self.set_checks(fails="as_test false", crashes="kill -KILL $$", passes="as_test true")
         self.write("broken-process")
         self.write("broken-check")
-        self.require_count(self.call(".ci/run", code=1), "6 passed, 4 failed")
+        self.require_count(self.call(".ci/run", code=1), "7 passed, 4 failed")
 
     def test_ci_cuts_a_check_off_with_its_processes(self):
         os.mkfifo(self.tree / "held")
@@ -135,7 +136,7 @@ class Scripts(unittest.TestCase):
             if "== endless" in output and select.select([held], [], [], 10)[0]:
                 break
         self.assertIn("skipped: endless, which was cut off\n== skipped: late, for which no time was left", output)
-        self.require_count(output, "7 passed, 0 failed")
+        self.require_count(output, "8 passed, 0 failed")
         self.assertEqual(os.read(held, 1), b"")  # This raises while a writer is left.
 
     def test_a_failure_before_the_cut_counts(self):
@@ -147,7 +148,7 @@ class Scripts(unittest.TestCase):
             if ": endless" in (output := self.call(".ci/run", code=None, CI_SECONDS=str(seconds))):
                 break
         self.assertIn("slow, which was cut off\n== failed in slow: full", output)
-        self.require_count(output, "7 passed, 1 failed")
+        self.require_count(output, "8 passed, 1 failed")
 
     def test_each_commit_begins_with_another_check(self):
         self.set_checks(a=":", b=":", c=":")
@@ -162,7 +163,7 @@ class Scripts(unittest.TestCase):
         for seconds in "0", "4200":
             output = self.call(".ci/run", code=1, CI_SECONDS=seconds)
             self.assertIn("== failed in redis-7.2", output)
-            self.require_count(output, "7 passed, 1 failed")
+            self.require_count(output, "8 passed, 1 failed")
 
     def test_the_comparison_is_skipped_only_without_micromamba(self):
         programs = self.tree / "bin"
