@@ -73,7 +73,7 @@ TEST_CASE("A vector of bytes has the encoding of any other container") {
 
 TEST_CASE("The elements of a hashed container are sorted by their unsigned bytes") {
   const std::unordered_map<std::string, std::unordered_set<char>> nested{
-      {"ab", {'\x80', 'z'}}, {"\xff", {}}, {"c", {}}};
+      {"\xff", {}}, {"ab", {'z', '\x80'}}, {"c", {}}};
   CHECK(bytes_of(nested)
         == "\3"
            "\1c\0"

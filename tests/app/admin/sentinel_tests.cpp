@@ -43,8 +43,8 @@ struct first_of_three : waiting_room {
   /// Sends a write that the peer refuses for lack of a leader. Returns whether the connection ends.
   bool is_sent_away(std::uint64_t id) {
     says(id, "SET k v\r\n");
-    turn_ends();
-    refuses(answered = batches.rbegin()->first, refusal::no_leader);
+    for (turn_ends(); answered < batches.rbegin()->first; turn_ends()) // A renewal of the users may be ahead of it.
+      refuses(++answered, refusal::no_leader);
     CHECK(hears(id).starts_with("-CLUSTERDOWN"));
     return connections.at(id).is_shut;
   }
