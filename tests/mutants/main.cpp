@@ -180,6 +180,7 @@ std::string scenario_for(mutant awake) {
   case mutant::M3: return "tests/mutants/truncated-change.scenario";
   case mutant::P16: return "stage/lessons/14-forgotten-log.scenario";
   case mutant::S2: return "tests/mutants/snapshot-within-the-log.scenario";
+  case mutant::S4: return "tests/mutants/late-snapshot.scenario";
   case mutant::Q4: return "tests/mutants/late-refusal.scenario";
   case mutant::Q9: return "stage/scenarios/follower-read-late-reply.scenario";
   case mutant::Q10: return "stage/scenarios/follower-read-damaged-log.scenario";
