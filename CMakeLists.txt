@@ -7,11 +7,10 @@ project(troupe VERSION ${release_version} LANGUAGES CXX)
 # A project that takes Troupe in (FetchContent, add_subdirectory) gets the library: troupe::troupe, and troupe::stage if
 # it links that. Nothing here reaches that project's own targets.
 option(TROUPE_PROGRAM "Build the program" ${PROJECT_IS_TOP_LEVEL})
-set(has_tests_by_default OFF)
-if(PROJECT_IS_TOP_LEVEL AND TROUPE_PROGRAM)
-  set(has_tests_by_default ON)
+option(TROUPE_TESTS "Build the tests. They need the program, unless the value is `raft`" ${PROJECT_IS_TOP_LEVEL})
+if(NOT TROUPE_PROGRAM AND NOT TROUPE_TESTS STREQUAL "raft")
+  set(TROUPE_TESTS OFF)
 endif()
-option(TROUPE_TESTS "Build the tests; without the program, only those of Raft" ${has_tests_by_default})
 option(TROUPE_INSTALL "Install Troupe with the project" ${PROJECT_IS_TOP_LEVEL})
 
 set(CMAKE_CXX_STANDARD 20)

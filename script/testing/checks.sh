@@ -19,7 +19,7 @@ raft_suites() {
   local labels
   labels="^($(IFS='|'; echo "${of_raft[*]}"))\$"
   phase "setup for Raft" setup --raft-test || return
-  phase "build for Raft" build release -DTROUPE_PROGRAM=OFF "${of_raft[@]/#/suite_}" || return
+  phase "build for Raft" build release -DTROUPE_PROGRAM=OFF -DTROUPE_TESTS=raft "${of_raft[@]/#/suite_}" || return
   phase "Raft in virtual time" run release "$cores" -L "$labels" -LE "^($with_sockets)\$"
   phase "Raft on real sockets" run release "$side_by_side" -L "$labels" -L "^($with_sockets)\$"
 }

@@ -14,6 +14,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 APT = """#!/bin/sh -e
 echo "$*" >>"$DPKG_ROOT/calls"
 [ "$1" = install ] || exit 0
+cp "$DPKG_ROOT/sample.service" "$DPKG_ROOT/lib/systemd/system/"
 PATH=/usr/sbin:/usr/bin
 for word; do case $word in DPkg::Path=*) PATH=${word#*=} ;; esac; done
 export DPKG_MAINTSCRIPT_PACKAGE=sample
@@ -21,6 +22,7 @@ update-rc.d sample defaults
 if deb-systemd-helper --quiet was-enabled sample.service; then deb-systemd-helper enable sample.service; fi
 command -v invoke-rc.d >"$DPKG_ROOT/starters"
 command -v deb-systemd-invoke >>"$DPKG_ROOT/starters"
+[ ! -e "$DPKG_ROOT/apt-fails" ]
 """
 
 
@@ -50,7 +52,8 @@ class Setup(Case):
         self.write("bin/dpkg-query", "#!/bin/sh\nexit 1\n")
         self.write("bin/id", "#!/bin/sh\necho 1000\n")
         self.write("bin/sudo", '#!/bin/sh\nexec "$@"\n')
-        self.write("lib/systemd/system/sample.service", "[Install]\nWantedBy=multi-user.target\n")
+        self.write("sample.service", "[Install]\nWantedBy=multi-user.target\n")
+        (self.dir / "lib/systemd/system").mkdir(parents=True)
         self.write("etc/init.d/sample",
                    "### BEGIN INIT INFO\n# Default-Start: 2\n# Default-Stop: 0\n### END INIT INFO\n")
 
@@ -76,6 +79,27 @@ class Setup(Case):
         self.install("apt-get", "install", "sample")
         self.install("script/setup", "--only", "sample")
         self.assertEqual(self.enabled(), ["S01sample", "sample.service"])
+
+    def test_a_service_that_was_removed_but_not_purged_stays_off(self):
+        link = self.dir / "etc/systemd/system/multi-user.target.wants/sample.service"
+        other = link.with_name("other.service")
+        link.parent.mkdir(parents=True)
+        other.symlink_to(self.dir / "not-mounted.service")
+        unit = self.dir / "lib/systemd/system/sample.service"
+        for code in 0, 1:
+            link.symlink_to(unit)
+            self.install("script/setup", "--only", "sample", code=code)
+            self.assertEqual(self.enabled(), [other.name])
+            unit.unlink()
+            self.write("apt-fails", "")
+
+    def test_apt_may_remove_no_package(self):
+        self.install("script/setup", "--test")
+        self.assertRegex((self.dir / "calls").read_text(), "install .*--no-remove")
+
+    def test_a_user_whom_sudo_refuses_learns_what_root_must_run(self):
+        self.write("bin/sudo", "#!/bin/sh\nexit 1\n")
+        self.assertIn("as root, run: script/setup --only g++", self.install("script/setup", "--raft", code=1))
 
     def test_measurements_install_in_the_same_way(self):
         self.install(sys.executable, "-Bc", "from measuring import preparing; preparing.install(['sample'])",
@@ -111,12 +135,16 @@ class Build(Case):
             return [f"-DCMAKE_DISABLE_FIND_PACKAGE_{each}={value}"
                     for each in ("Boost", "CLI11", "tomlplusplus", "LUA51", "SQLite3")]
 
-        raft = self.compiles("-DTROUPE_PROGRAM=OFF", *hidden("ON"), targets=targets)
+        raft = self.compiles("-DTROUPE_PROGRAM=OFF", "-DTROUPE_TESTS=raft", *hidden("ON"), targets=targets)
         raft_units = units()
         self.assertEqual([each for each in (*raft, *raft_units.values()) if f"{ROOT}/app/" in each], [])
         whole = self.compiles(*hidden("OFF"), targets=["troupe", *targets])
         self.assertEqual([each.split("/")[-1] for each in raft - whole], ["durable_peer_test.cpp"])
         self.assertEqual(dict(raft_units.items() - units().items()), {})
+
+    def test_without_the_program_no_package_for_tests_is_needed(self):
+        hidden = [f"-DCMAKE_DISABLE_FIND_PACKAGE_{each}=ON" for each in ("doctest", "nlohmann_json")]
+        self.assertTrue(self.compiles("-DTROUPE_PROGRAM=OFF", *hidden, targets=["raft_peer"]))
 
     def test_the_image_builds_with_as_many_compilers_as_fit(self):
         self.assertRegex((ROOT / "packaging/Dockerfile").read_text(), r"\nRUN script/build package ")
