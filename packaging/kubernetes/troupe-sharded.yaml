@@ -8,6 +8,7 @@ metadata:
   name: troupe-nodes
 spec:
   clusterIP: None
+  ipFamilyPolicy: PreferDualStack
   publishNotReadyAddresses: true # No pod is ready before the nodes have found each other.
   selector:
     app.kubernetes.io/name: troupe

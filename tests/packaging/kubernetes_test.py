@@ -140,6 +140,8 @@ class StatefulSet(Case):
         if not Path("/proc/net/if_inet6").exists():
             self.skipTest("it needs IPv6")
         self.assertNotIn("0.0.0.0", json.dumps([MANIFEST, SHARDED]))
+        services = [each["spec"] for each in (*MANIFEST, *SHARDED) if each["kind"] == "Service"]
+        self.assertEqual([each.get("ipFamilyPolicy") for each in services], ["PreferDualStack"] * 4)
         self.start_all()
         for port in 6379, 8080:
             run("ip", "netns", "exec", self.pods[0].network, "bash", "-c", f": </dev/tcp/::1/{port}")
