@@ -109,6 +109,18 @@ TEST_CASE("a leader that takes a command in says nothing else, and one that refu
   CHECK(start_with(2000).refused == refusal::too_large); // Room would not help it.
 }
 
+TEST_CASE("a peer's state includes the starts that it has answered in the same turn") {
+  trio world;
+  world.ids.resize(1);
+  world.make_all();
+  world.begin_all();
+  const auto peer = world.peers[world.await_leader()];
+  for (std::uint64_t count = 1; count <= 200; ++count) {
+    caf::anon_send(peer, start{shared_bytes{"command"}});
+    REQUIRE(world.state(peer).last == log_index{count});
+  }
+}
+
 TEST_CASE("a peer says of which term its last entry is, also when a snapshot stands for it") {
   trio world;
   world.ids.resize(1);
