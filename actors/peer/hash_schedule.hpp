@@ -15,9 +15,7 @@ namespace troupe {
 class hash_schedule {
 public:
   hash_schedule(const peer_options& options, bool is_state_hashed)
-      : every_{is_state_hashed ? options.state_hash_entries : 0}, is_paced_{options.postpones_state_hashes
-                                                                            && every_
-                                                                                == peer_options{}.state_hash_entries} {}
+      : every_{is_state_hashed ? options.state_hash_entries : 0}, is_paced_{is_paced(options)} {}
 
   /// Followers measure their hashes, too. So a new leader knows when the next one may come.
   /// The waits do not add up, because a follower or a replay does not set the pace.
@@ -30,7 +28,8 @@ public:
   }
 
   /// Returns whether the leader of `term` is to propose a hash now. It then calls `note_proposal`.
-  [[nodiscard]] bool is_due(term_number term, instant now) {
+  /// A hash that lacks only its share of the time becomes postponed.
+  [[nodiscard]] bool check_due(term_number term, instant now) {
     if (every_ == 0 || applied_ < due_)
       return false;
     const bool is_last_one_measured = proposed_.term != term || proposed_.index <= applied_;
@@ -55,6 +54,10 @@ public:
 
 private:
   static constexpr int time_share = 50; ///< Hashes take one part in so many.
+
+  static bool is_paced(const peer_options& options) {
+    return options.postpones_state_hashes && options.state_hash_entries == peer_options{}.state_hash_entries;
+  }
 
   std::uint64_t every_;
   bool is_paced_;

@@ -372,7 +372,7 @@ void peer_core::handle(applied report) {
 
 // At the bound of effects the entry waits, because it would fire timers.
 void peer_core::propose_due_hash() {
-  if (!raft_.is_leader() || peer_.has_too_many_effects || !hashes_.is_due(state_.term(), peer_.now))
+  if (!raft_.is_leader() || peer_.has_too_many_effects || !hashes_.check_due(state_.term(), peer_.now))
     return;
   const auto out = run_raft(raft_event::propose{single_entry(entry_kind::state_hash, encode(hashes_.newest()))});
   hashes_.note_proposal(out.refused ? std::nullopt

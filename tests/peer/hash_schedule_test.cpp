@@ -122,8 +122,8 @@ TEST_CASE("A leader proposes no checksum before it knows how long its last one t
   const term_number term{3};
   hashes.note_proposal(log_position{term, log_index{30'000}});
   hashes.handle(applied{{}, log_index{20'000}}, {});
-  CHECK_FALSE(hashes.is_due(term, {}));
-  CHECK(hashes.is_due(term.next(), {})); // That entry may be gone.
+  CHECK_FALSE(hashes.check_due(term, {}));
+  CHECK(hashes.check_due(term.next(), {})); // That entry may be gone.
   hashes.note_proposal(std::nullopt);
   CHECK(hashes.is_postponed());
 }
@@ -132,7 +132,7 @@ TEST_CASE("A new leader owes no time for the checksums that it has replayed") {
   hash_schedule hashes{{}, true};
   for (int i = 0; i < 100; ++i)
     hashes.handle(applied{.group = {}, .up_to = {}, .hashing_took = 40ms}, {});
-  CHECK(hashes.is_due(term_number{2}, instant{2s}));
+  CHECK(hashes.check_due(term_number{2}, instant{2s}));
 }
 
 TEST_CASE("The applier reports the time of a checksum apart from that of the commands around it") {
