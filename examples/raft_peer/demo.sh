@@ -104,5 +104,4 @@ sums=$(applied "$work"/*.log | sort -u | sort -n)
 disputed=$(awk 'seen[$1]++ && !found++ { print $1 }' <<<"$sums")
 [ -z "$disputed" ] || fail "the peers have applied different commands. Please report this bug, with these lines:" \
   $'\n'"$(grep -h " applied index=$disputed " "$work"/*.log)"
-sum=$(awk -v at="$found" '$1 == at { print $2 }' <<<"$sums")
-echo "7. All three applied the same commands: their sums agree at each index. At index $found the sum is $sum."
+echo "7. All three applied the same commands: their sums agree at each index."
