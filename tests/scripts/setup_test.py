@@ -84,7 +84,7 @@ class Setup(Case):
         link = self.dir / "etc/systemd/system/multi-user.target.wants/sample.service"
         other = link.with_name("other.service")
         link.parent.mkdir(parents=True)
-        other.symlink_to(self.dir / "not-mounted.service")
+        other.symlink_to("/lib/systemd/system/other.service")
         unit = self.dir / "lib/systemd/system/sample.service"
         for code in 0, 1:
             link.symlink_to(unit)
@@ -92,6 +92,14 @@ class Setup(Case):
             self.assertEqual(self.enabled(), [other.name])
             unit.unlink()
             self.write("apt-fails", "")
+
+    def test_a_package_that_links_its_own_unit_stays_off(self):
+        self.write("lib/systemd/system/users.service", "")
+        self.write("bin/apt-get", APT + """mkdir -p etc/systemd/system/getty.target.wants
+ln -s /lib/systemd/system/sample.service /lib/systemd/system/users.service etc/systemd/system/getty.target.wants
+""")
+        self.install("script/setup", "--test")
+        self.assertEqual(self.enabled(), ["users.service"])
 
     def test_apt_may_remove_no_package(self):
         self.install("script/setup", "--test")
