@@ -85,6 +85,12 @@ class Scripts(unittest.TestCase):
         self.call("script/test", "-LE", "loop")
         self.assertEqual(len(built()), 5)
 
+    def test_the_demo_installs_nothing_for_a_typo_or_for_help(self):
+        self.write("broken-setup")
+        self.assertIn("there is no demo 'rafft'", self.call("script/demo", "rafft", code=2))
+        for words in ["raft", "--help"], ["--peers", "5", "-h"]:
+            self.assertIn("script/demo raft [PORT]", self.call("script/demo", *words))
+
     def test_the_quick_commands_build_only_for_raft(self):
         self.assertIn("peers on 7301", self.call("script/demo", "raft"))
         self.assertIn("peers on 9000", self.call("script/demo", "raft", "9000"))
