@@ -135,15 +135,19 @@ class RollingUpdate(unittest.TestCase):
         self.assertEqual(self.uids(), uids)
 
     def test_an_update_stops_no_second_pod(self):
-        # Release 0.3 founds the cluster. Today's manifest applies over it, and restarts nothing.
+        # Release 0.3 founds the cluster. Today's manifest applies over it, and its policy guards from the second pod on.
         released = subprocess.check_output(["git", "show", f"{RELEASE_0_3}:packaging/kubernetes/troupe.yaml"], cwd=TOP)
         self.kubectl("apply", "-f", "-", manifest=released.decode())
         uids = self.await_new([0, 1, 2], [None] * 3)
         self.set_ready([0, 1, 2])
         self.kubectl("apply", "-f", "-", manifest=MANIFEST)
-        self.set_ready([0], False)
+        uids = self.await_new([2], uids)
+        self.until("the policy", lambda: self.is_refused(1))
+        for number in 1, 0:
+            self.set_ready([number + 1])
+            uids = self.await_new([number], uids)
         self.await_ready_count(2)
-        self.assertEqual(self.uids(), uids)
+
         # With this partition the controller deletes nothing, so the check can wait until the policy is in force.
         self.set_partition(3)
         self.kubectl("set", "image", "statefulset/troupe", "troupe=troupe:next")
