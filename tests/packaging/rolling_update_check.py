@@ -135,7 +135,7 @@ class RollingUpdate(unittest.TestCase):
         self.assertEqual(self.uids(), uids)
 
     def test_an_update_stops_no_second_pod(self):
-        # Release 0.3 founds the cluster. Today's manifest applies over it, and its policy guards from the second pod on.
+        # Release 0.3 founds the cluster. Today's manifest applies over it, and guards from the second pod on.
         released = subprocess.check_output(["git", "show", f"{RELEASE_0_3}:packaging/kubernetes/troupe.yaml"], cwd=TOP)
         self.kubectl("apply", "-f", "-", manifest=released.decode())
         uids = self.await_new([0, 1, 2], [None] * 3)
