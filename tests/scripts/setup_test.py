@@ -101,6 +101,16 @@ ln -s /lib/systemd/system/sample.service /lib/systemd/system/users.service etc/s
         self.install("script/setup", "--test")
         self.assertEqual(self.enabled(), ["users.service"])
 
+    def test_a_new_service_stays_off_even_if_setup_is_killed(self):
+        self.write("bin/apt-get", APT + "kill -9 $PPID\n")
+        self.install("script/setup", "--test", code=-9)
+        self.assertEqual(self.enabled(), [])
+
+    def test_chromium_gets_a_session_bus_without_systemd_unless_one_is_there(self):
+        self.assertIn("dbus-x11", self.install("script/setup", "--test"))
+        self.write("usr/lib/systemd/user/dbus.socket", "")
+        self.assertNotIn("dbus-x11", self.install("script/setup", "--test"))
+
     def test_apt_may_remove_no_package(self):
         self.install("script/setup", "--test")
         self.assertRegex((self.dir / "calls").read_text(), "install .*--no-remove")
