@@ -19,11 +19,17 @@ def directory(node):
     return node.folder / f"data-{node.port}"
 
 
+def try_to_remove(path):
+    """Returns whether `path` is gone. A running node may create a spare in a directory that was just emptied."""
+    shutil.rmtree(path, ignore_errors=True) if path.is_dir() else path.unlink(missing_ok=True)
+    return not path.exists()
+
+
 def delete(node, pattern):
     paths = list(directory(node).glob(pattern))
     assert paths, f"no file matches {pattern}"
     for each in paths:
-        shutil.rmtree(each) if each.is_dir() else each.unlink()
+        wait_for(lambda: try_to_remove(each), f"the removal of {each}")
 
 
 def busy(cause):
