@@ -96,10 +96,19 @@ class Setup(Case):
     def test_a_package_that_links_its_own_unit_stays_off(self):
         self.write("lib/systemd/system/users.service", "")
         self.write("bin/apt-get", APT + """mkdir -p etc/systemd/system/getty.target.wants
-ln -s /lib/systemd/system/sample.service /lib/systemd/system/users.service etc/systemd/system/getty.target.wants
+ln -s "$DPKG_ROOT"/lib/systemd/system/*.service etc/systemd/system/getty.target.wants
 """)
         self.install("script/setup", "--test")
         self.assertEqual(self.enabled(), ["users.service"])
+
+    def test_the_users_own_unit_of_the_same_name_stays_enabled(self):
+        unit = "usr/local/lib/systemd/system/sample.service"
+        self.write(unit, "[Install]\nWantedBy=multi-user.target\n")
+        link = self.dir / "etc/systemd/system/multi-user.target.wants/sample.service"
+        link.parent.mkdir(parents=True)
+        link.symlink_to(self.dir / unit)
+        self.install("script/setup", "--only", "sample")
+        self.assertTrue(link.exists() and link.samefile(self.dir / unit))
 
     def test_a_new_service_stays_off_even_if_setup_is_killed(self):
         self.write("bin/apt-get", APT + "kill -9 $PPID\n")
@@ -114,6 +123,10 @@ ln -s /lib/systemd/system/sample.service /lib/systemd/system/users.service etc/s
     def test_apt_may_remove_no_package(self):
         self.install("script/setup", "--test")
         self.assertRegex((self.dir / "calls").read_text(), "install .*--no-remove")
+
+    def test_dpkg_keeps_the_users_settings_without_a_question(self):
+        self.install("script/setup", "--test")
+        self.assertRegex((self.dir / "calls").read_text(), "install .*-o DPkg::Options::=--force-confold")
 
     def test_a_user_whom_sudo_refuses_learns_what_root_must_run(self):
         self.write("bin/sudo", "#!/bin/sh\nexit 1\n")
