@@ -92,7 +92,8 @@ class Scripts(unittest.TestCase):
             self.assertIn("script/demo raft [PORT]", self.call("script/demo", *words))
 
     def test_the_quick_commands_build_only_for_raft(self):
-        self.assertIn("peers on 7301", self.call("script/demo", "raft"))
+        self.assertRegex(self.call("script/demo", "raft"), "first-peer.md.*\npeers on 7301")
+        self.assertIn("raft takes no further", self.call("script/test", "raft", "-R", "Figure", code=2))
         self.assertIn("peers on 9000", self.call("script/demo", "raft", "9000"))
         for words in ["--once"], ["0"], ["65534"], ["7301", "7302"]:
             self.assertIn("usage: script/demo raft", self.call("script/demo", "raft", *words, code=2))
