@@ -1,6 +1,7 @@
 #include "actors/node_calls.hpp"
 
 #include "actors/link/tickets.hpp"
+#include "actors/peer/handover_wait.hpp"
 #include "messages/library_names.hpp"
 
 #include <algorithm>
@@ -28,6 +29,26 @@ peer_id await_leader(const peer_actor& peer, duration timeout, peer_id other_tha
   return leader;
 }
 
+namespace {
+
+/// Like `await_leader`, for the client deadline, or longer on slow disks.
+peer_id await_successor(const peer_actor& peer, const node_config& config) {
+  const caf::scoped_actor self{peer.home_system()};
+  const auto usual_end = std::chrono::steady_clock::now() + config.options.client_deadline;
+  handover_wait wait{config.options.times.election_timeout_min};
+  peer_id next;
+  bool is_running = true;
+  do {
+    next = await_leader(peer, config.options.times.heartbeat, config.id);
+    self->request(peer, caf::infinite, ask_state{})
+        .receive([&](const peer_state& state) { wait.note(state, std::chrono::steady_clock::now()); },
+                 [&](const caf::error&) { is_running = false; });
+  } while (next == nobody && is_running && std::chrono::steady_clock::now() < usual_end + wait.extra());
+  return next;
+}
+
+} // namespace
+
 change_result transfer_leadership(const peer_actor& peer, const node_config& config, peer_id to) {
   const caf::scoped_actor self{peer.home_system()};
   std::string why_not = "the node has stopped";
@@ -35,7 +56,7 @@ change_result transfer_leadership(const peer_actor& peer, const node_config& con
       .receive([&](std::string& words) { why_not = std::move(words); }, [](const caf::error&) {});
   if (!why_not.empty())
     return {change_result::kind::not_done, with_library_names(why_not)};
-  const auto next = await_leader(peer, config.options.client_deadline, config.id);
+  const auto next = await_successor(peer, config);
   if (next == nobody)
     return {change_result::kind::unknown, "no other node has taken over in time"};
   if (to != nobody && next != to)

@@ -197,6 +197,10 @@
   each(U1, leader_blames_own_disk) \
   each(U2, timer_ignores_vote_write) \
   each(U3, late_votes_dropped) \
+  each(U30, several_syncs_as_one) \
+  each(U31, idle_leader_blames_disk) \
+  each(U32, transfer_ignores_slow_commits) \
+  each(U33, stop_ignores_slow_disks) \
   each(U4, stuck_leader_stays) \
   each(U5, lagging_follower_runs_first) \
   each(U6, handover_bounces) \

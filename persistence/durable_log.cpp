@@ -42,7 +42,7 @@ private:
 };
 
 /// A log with the directory it lies in, which stays locked as long.
-class durable_log final : public storage {
+class durable_log final : public storage, public sync_reporter {
 public:
   durable_log(std::string directory, const durable_log_owner& owner, std::size_t segment_bytes, const uuid& fresh)
       : directory_{*files_, std::move(directory), owner.cluster, owner.node, owner.members, fresh},
@@ -54,6 +54,7 @@ public:
   void submit(std::vector<log_write> writes, std::function<void()> done) override {
     log_.submit(std::move(writes), std::move(done));
   }
+  void report_syncs_to(std::function<void()> report) override { log_.report_syncs_to(std::move(report)); }
 
   // Carried out elsewhere, perhaps when this is gone: each keeps the file system.
   read_plan plan_read(const log_range& range) override {

@@ -222,7 +222,19 @@ bool log_storage::make_room(std::uint64_t record_bytes) {
 
 /// Hands the records to the file, behind the terms they rest on. False if there is no room.
 bool log_storage::flush() {
-  return !tail_.has_pending() || (save_votes() && tail_.flush());
+  if (!tail_.has_pending())
+    return true;
+  const bool syncs_votes = votes_.has_pending() || votes_.unsynced();
+  if (!save_votes())
+    return false;
+  if (syncs_votes)
+    report_sync();
+  return tail_.flush();
+}
+
+void log_storage::report_sync() const {
+  if (report_sync_)
+    report_sync_();
 }
 
 /// False if there is no room.
@@ -243,23 +255,31 @@ bool log_storage::note_segment() {
   is_segment_unnoted_ = !if_room([this] {
     if (!TROUPE_MUTANT(P8))
       files_.sync_directory(directory_);
+    report_sync();
     is_segment_unnoted_ = false;
     hint_->note_twice(hint());
     hint_->sync();
+    report_sync();
   });
   return !is_segment_unnoted_;
 }
 
 /// Leaves the current segment, durable as it is, for the next. False if there is no room for one.
 bool log_storage::roll(std::uint64_t record_bytes) {
-  if (!flush() || !sync_segment())
+  if (!flush())
     return false;
+  const bool syncs_segment = tail_.is_unsynced();
+  if (!sync_segment())
+    return false;
+  if (syncs_segment)
+    report_sync();
   const auto needed = whole_blocks(segment_header_bytes + record_bytes);
   const auto header = next_header(tail_.segment().number + 1, std::max<std::uint64_t>(needed, options_.segment_bytes));
   auto segment = supply_.make_next(header);
   if (!segment)
     return false;
   enter(header, std::move(segment));
+  report_sync();
   // Before any record in it: a last segment that goes missing is missed.
   return note_segment();
 }

@@ -6,6 +6,7 @@
 /// segment_supply.hpp (room, and the lack of it) and vote_file.hpp (terms and votes).
 #pragma once
 
+#include "messages/sync_reporter.hpp"
 #include "persistence/file_system.hpp"
 #include "persistence/group_log.hpp"
 #include "persistence/hint_file.hpp"
@@ -74,7 +75,7 @@ struct log_options {
 /// further work: what the disk holds is then unknown, and only a recovery from scratch may find out.
 ///
 /// Memory: 24 bytes per entry batch in the log, 16 per change of term, about 200 per group. No payloads.
-class log_storage final : public storage {
+class log_storage final : public storage, public sync_reporter {
 public:
   /// Makes the log if the directory has none, else recovers it. Throws `storage_error` if what is there cannot be
   /// trusted or belongs to someone else: then nothing was changed on the disk. `files` must outlive this and everything
@@ -91,6 +92,9 @@ public:
   /// Hands `writes` to the file system. What it wrote is durable after the next `sync`. Syncs by itself in two cases
   /// only: terms and votes before log records that follow them, and a segment that is left for the next.
   void write(std::vector<log_write> writes);
+
+  /// Reports the syncs that `write` makes by itself.
+  void report_syncs_to(std::function<void()> report) override { report_sync_ = std::move(report); }
 
   /// Makes everything written durable.
   void sync();
@@ -168,6 +172,7 @@ private:
   [[nodiscard]] log_hint hint() const;
   [[nodiscard]] resolved_read resolve(const log_range& range) const;
   void check_usable() const;
+  void report_sync() const;
   void take_fault(disk_fault& found);
 
   file_system& files_;
@@ -208,6 +213,7 @@ private:
   bool is_segment_unnoted_ = false;
   /// Of a submit that is held.
   std::function<void()> done_;
+  std::function<void()> report_sync_;
   /// Groups with snapshots that a start written, but not synced yet, has no use for: those below the index.
   std::unordered_map<group_id, log_index> outdated_;
   /// Work that may be done now, since what it rests on is durable.

@@ -306,7 +306,7 @@ instant leader::send_deadline() const {
   if (TROUPE_MUTANT(leader_blames_own_disk))
     return stalls_at;
   const bool is_replaceable = is_quorum(peer_.members(), [this](peer_id id) { return id != peer_.self; });
-  return is_replaceable ? std::min(usual, pace_.gives_up_at(stalls_at)) : usual;
+  return is_replaceable ? std::min(usual, pace_.gives_up_at(stalls_at, peer_.disk.durable_last())) : usual;
 }
 
 std::optional<instant> leader::up_to_date_at(instant now) const {

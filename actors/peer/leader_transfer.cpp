@@ -71,7 +71,8 @@ std::string leader::hand_over(peer_id wanted, std::optional<log_index> least_app
 
 void leader::advance_transfer() {
   const auto timeout = peer_.options.times.election_timeout_max;
-  if (transfer_ && peer_.now >= transfer_->until) {
+  const auto slow_commit = pace_.slow_commit(); // The last entries may need two commits, and the successor's vote one.
+  if (transfer_ && peer_.now >= transfer_->until + 2 * slow_commit) {
     const bool lost_leases = peer_.options.times.read_lease > duration::zero() && !read_lease_.is_enabled();
     peer_.warn("event=handover_failed why=\"nobody took over in time\"",
                lost_leases ? " remedy=\"read leases are off until another node leads; run troupe transfer\"" : "");
@@ -81,7 +82,7 @@ void leader::advance_transfer() {
     return;
   auto& [wanted, until, least_applied, asked, asked_at] = *transfer_;
   const auto next = successor(wanted);
-  if (next == nobody || (!asked.empty() && peer_.now < asked_at + timeout))
+  if (next == nobody || (!asked.empty() && peer_.now < asked_at + timeout + slow_commit))
     return;
   if (lags_in_apply(next) && !lags_in_apply(successor(wanted, false)))
     return; // A better successor is about to get the last entries.

@@ -4,6 +4,7 @@
 #include "actors/loop/escaped_exception.hpp"
 #include "actors/loop/event_loop.hpp"
 #include "actors/peer/handles.hpp"
+#include "actors/peer/handover_wait.hpp"
 #include "actors/running_node.hpp"
 #include "app/cli/members/joining.hpp"
 #include "app/cli/node/node_log.hpp"
@@ -124,39 +125,55 @@ void end_node(const node_end& end, log_format format) {
   ::_exit(static_cast<int>(exit_code::ok));
 }
 
+// Lets `wait` measure the node's disk. Returns the state; nothing if the node does not answer.
+std::optional<peer_state> measure(const caf::scoped_actor& self, const auto& node, handover_wait& wait) {
+  std::optional<peer_state> state;
+  self->request(node, farewell, ask_state{})
+      .receive([&](peer_state& reply) { wait.note(state.emplace(std::move(reply)), std::chrono::steady_clock::now()); },
+               [](const caf::error&) {});
+  return state;
+}
+
 // Has another lead, if this node does: then nobody waits until its end is noticed.
-void hand_over_leadership(caf::actor_system& system, const peer_actor& peer, duration patience) {
+void hand_over_leadership(caf::actor_system& system, const peer_actor& peer, duration patience, handover_wait& wait) {
   caf::scoped_actor self{system};
   bool is_leaving = false;
   self->request(peer, farewell, hand_over{nobody})
       .receive([&](const std::string& why_not) { is_leaving = why_not.empty(); }, [](const caf::error&) {});
   for (const auto until = std::chrono::steady_clock::now() + patience;
-       is_leaving && std::chrono::steady_clock::now() < until;) {
-    self->request(peer, farewell, ask_state{})
-        .receive([&](const peer_state& state) { is_leaving = state.is_leader || state.leader == nobody; },
-                 [&](const caf::error&) { is_leaving = false; });
+       is_leaving && std::chrono::steady_clock::now() < until + wait.extra();) {
+    const auto state = measure(self, peer, wait);
+    is_leaving = state && (state->is_leader || state->leader == nobody);
     if (is_leaving)
       ::poll(nullptr, 0, 2);
   }
 }
 
 // The same for the data groups that it leads.
-void hand_over_groups(caf::actor_system& system, const sharding::shard_handle& shards, duration patience) {
+void hand_over_groups(caf::actor_system& system, const sharding::shard_handle& shards, duration patience,
+                      handover_wait& wait) {
   caf::scoped_actor self{system};
   bool leads = shards != nullptr;
   for (const auto until = std::chrono::steady_clock::now() + patience;
-       leads && std::chrono::steady_clock::now() < until;) {
+       leads && std::chrono::steady_clock::now() < until + wait.extra();) {
     self->request(shards, farewell, sharding::hand_over_groups{})
         .receive([&](bool leads_any) { leads = leads_any; }, [&](const caf::error&) { leads = false; });
-    if (leads)
+    if (leads && measure(self, shards, wait))
       ::poll(nullptr, 0, 10);
   }
 }
 
 // Clients hear the answers to what the node has read from them, and then the end of their connection.
-void part_from_clients(caf::actor_system& system, const resp::gateway_actor& gateway) {
+// Each request waits up to a second. On slow disks, the answers take longer.
+void part_from_clients(caf::actor_system& system, const resp::gateway_actor& gateway, const auto& node,
+                       handover_wait& wait) {
   caf::scoped_actor self{system};
-  self->request(gateway, 2 * farewell, resp::part_from_clients{}).receive([](bool) {}, [](const caf::error&) {});
+  const auto began = std::chrono::steady_clock::now();
+  bool are_gone = false;
+  do {
+    self->request(gateway, 2 * farewell, resp::part_from_clients{})
+        .receive([&](bool is_over) { are_gone = is_over; }, [&](const caf::error&) { are_gone = true; });
+  } while (!are_gone && measure(self, node, wait) && std::chrono::steady_clock::now() < began + wait.extra());
 }
 
 // Waits until these have ended, a second each at most.
@@ -401,13 +418,14 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   stop.let_go();
   const auto gateway = caf::actor_cast<caf::actor>(listening.gateway);
   const auto peer = caf::actor_cast<caf::actor>(node.peer());
+  handover_wait wait{options.peer.times.election_timeout_min};
   if (is_removed) {
     node.stop(); // No leader will come for the commands that wait: they are refused now.
   } else {
-    hand_over_groups(system, node.shards(), options.peer.times.election_timeout_max);
-    hand_over_leadership(system, node.peer(), options.peer.times.election_timeout_max);
+    hand_over_groups(system, node.shards(), options.peer.times.election_timeout_max, wait);
+    hand_over_leadership(system, node.peer(), options.peer.times.election_timeout_max, wait);
   }
-  part_from_clients(system, listening.gateway);
+  part_from_clients(system, listening.gateway, node.whole(), wait);
   caf::anon_send_exit(gateway, caf::exit_reason::user_shutdown);
   node.stop();
   await_end(system, {gateway, peer});

@@ -180,7 +180,7 @@ public:
 
   /// Hands this node's leadership to the voter `to`, or to any if that is `nobody`. Commands pause meanwhile.
   /// The result is `done` once that node leads, and `not_done` if this node does not lead or `to` cannot.
-  /// It is `unknown` if another node has won, or none within `options.client_deadline`.
+  /// It is `unknown` if another node has won, or none within `options.client_deadline`. Slow disks extend that.
   [[nodiscard]] change_result transfer(peer_id to = nobody);
 
   /// Changes the members, from any node, while the cluster serves. The result is there within `options.client_deadline`

@@ -2,6 +2,7 @@
 
 #include "actors/peer/handover_backoff.hpp"
 #include "messages/text.hpp"
+#include "stage/cluster/slow_disks.hpp"
 #include "stage/cluster/world.hpp"
 
 #include <algorithm>
@@ -62,6 +63,10 @@ private:
     for (const auto id : nodes_)
       world_.node(id).valve().fixed = {};
     runtime_.run_for(2 * sync);
+    if (chance_.chance(50)) {
+      play_slow_disks(world_, nodes_, chance_.fork());
+      heal_all();
+    }
   }
 
   void freeze_one_applier() {

@@ -1,5 +1,6 @@
 #include "stage/disk/delayed_storage.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe {
@@ -43,12 +44,26 @@ void delayed_storage::submit(std::vector<log_write> writes, std::function<void()
     if (const auto still = powered.lock(); still && *still)
       complete(done);
   };
-  runtime_.after(wait, [valve = valve_, due = std::move(due)]() mutable {
+  runtime_.after(play_earlier_syncs() + wait, [valve = valve_, due = std::move(due)]() mutable {
     if (valve->stalled)
       valve->waiting.push_back(std::move(due));
     else
       due();
   });
+}
+
+/// Reports each sync that the write has made by itself, once it is due. Returns how long they take together.
+/// No more than five count, since the simulator's tiny segments would otherwise overload the disk.
+duration delayed_storage::play_earlier_syncs() {
+  const auto syncs = valve_->times_each_sync ? std::min(under_->syncs_in_write(), 5) : 0;
+  for (int count = 1; count <= syncs; ++count)
+    runtime_.after(count * valve_->fixed, [this, powered = std::weak_ptr{powered_}] {
+      if (const auto still = powered.lock(); still && *still && !valve_->stalled && report_sync_)
+        report_sync_();
+    });
+  if (syncs > 0)
+    valve_->long_write_ends = std::max(valve_->long_write_ends, runtime_.now() + (syncs + 1) * valve_->fixed);
+  return syncs * valve_->fixed;
 }
 
 void delayed_storage::complete(std::function<void()> done) {

@@ -2,6 +2,7 @@
 /// A disk that takes its time: the real log, with a virtual latency between writing and being durable.
 #pragma once
 
+#include "messages/sync_reporter.hpp"
 #include "stage/checkers/durable_model.hpp"
 #include "stage/engine/runtime.hpp"
 #include "troupe/dice.hpp"
@@ -20,6 +21,8 @@ public:
   [[nodiscard]] virtual recovered_group recover(group_id group, std::size_t tail_bytes) = 0;
   /// Hands bytes to the (simulated) operating system.
   virtual void write(std::vector<log_write> writes) = 0;
+  /// Returns how many syncs the last `write` has made by itself, as at a new segment.
+  [[nodiscard]] virtual int syncs_in_write() const { return 0; }
   /// Makes what was written durable.
   virtual void sync() = 0;
   [[nodiscard]] virtual read_plan plan_read(const log_range& range) = 0;
@@ -48,6 +51,10 @@ struct disk_valve {
   duration extra{};
   /// Each sync takes exactly so much longer.
   duration fixed{};
+  /// Whether `fixed` counts for each sync of a write that needs several. Otherwise it counts once.
+  bool times_each_sync = false;
+  /// When the last of those writes ends.
+  instant long_write_ends{};
   /// Called once, before the next write: with true it shall have a sync of the disk fail, with false not any more.
   std::function<void(bool)> break_sync;
   /// Syncs that fell due while stalled.
@@ -58,7 +65,7 @@ struct disk_valve {
 
 /// One life's use of a node's disk. When it is destroyed, or its power cut, what was not synced is no longer anybody's
 /// business here: nothing completes any more.
-class delayed_storage final : public storage {
+class delayed_storage final : public storage, public sync_reporter {
 public:
   delayed_storage(stage_runtime& runtime, dice chance, sync_latency latency, std::unique_ptr<two_step_storage> under,
                   std::shared_ptr<durable_model> model, std::shared_ptr<disk_valve> valve);
@@ -73,11 +80,13 @@ public:
   [[nodiscard]] snapshot_read_plan plan_snapshot_read(group_id group, log_index index) override;
   [[nodiscard]] std::optional<chore> when_idle() override;
   [[nodiscard]] bool is_full() const override { return under_->is_full(); }
+  void report_syncs_to(std::function<void()> report) override { report_sync_ = std::move(report); }
 
   /// The power goes: nothing is written, synced or completed from now on.
   void cut_power();
 
 private:
+  [[nodiscard]] duration play_earlier_syncs();
   void retry_sync();
   void complete(std::function<void()> done);
 
@@ -89,6 +98,7 @@ private:
   std::shared_ptr<disk_valve> valve_;
   std::shared_ptr<bool> powered_;
   std::function<void()> held_; ///< Completes what is held.
+  std::function<void()> report_sync_;
 };
 
 } // namespace troupe

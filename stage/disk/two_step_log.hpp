@@ -14,10 +14,16 @@ class two_step_log final : public two_step_storage {
 public:
   /// Opens or makes the log, and throws, as `log_storage` does.
   two_step_log(file_system& files, std::string directory, const log_options& options)
-      : log_{files, std::move(directory), options} {}
+      : log_{files, std::move(directory), options} {
+    log_.report_syncs_to([this] { ++syncs_; });
+  }
 
   recovered_group recover(group_id group, std::size_t tail_bytes) override { return log_.recover(group, tail_bytes); }
-  void write(std::vector<log_write> writes) override { log_.write(std::move(writes)); }
+  void write(std::vector<log_write> writes) override {
+    syncs_ = 0;
+    log_.write(std::move(writes));
+  }
+  [[nodiscard]] int syncs_in_write() const override { return syncs_; }
   void sync() override { log_.sync(); }
   read_plan plan_read(const log_range& range) override { return log_.plan_read(range); }
   std::optional<chore> next_chore() override { return log_.next_chore(); }
@@ -35,6 +41,7 @@ public:
   bool is_holding() const override { return log_.is_holding(); }
 
 private:
+  int syncs_ = 0;
   log_storage log_;
 };
 

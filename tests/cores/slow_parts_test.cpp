@@ -1,4 +1,5 @@
 // Slow disks, appliers that lag, and followers that were rolled back (docs/decisions/0047-slow-parts.md).
+#include "actors/peer/handover_wait.hpp"
 #include "messages/link_codec.hpp"
 #include "tests/cores/lone_peer.hpp"
 
@@ -98,6 +99,100 @@ TEST_CASE_FIXTURE(led_group, "A leader's patience ends ten timeouts after the la
   REQUIRE(peer.proposes("never durable").first);
   replies(3, 3);
   CHECK(leads_for(3) == 1s);
+}
+
+TEST_CASE_FIXTURE(led_group, "Each finished sync restarts a leader's wait for its disk") {
+  REQUIRE(peer.proposes("the first of a new segment").first);
+  for (int tenths = 1; tenths <= 100; ++tenths) {
+    peer.wait(100ms);
+    for (const std::uint64_t id : {2, 3})
+      replies(id, tenths < 20 ? 1 : 2);
+    if (tenths % 20 == 0)
+      peer.hears(persisted{});
+    REQUIRE(peer.core().is_leader());
+  }
+  CHECK(peer.state().disk.durable_last() == log_index{1});
+  CHECK(leads_for(2) == 5s);
+}
+
+TEST_CASE_FIXTURE(led_group, "An idle leader allows a compaction ten timeouts, until the others prove quicker") {
+  const snapshot_mark mark{at(1, 1), 0, 10};
+  peer.hears(snapshot_written{{}, mark, {}});
+  peer.hears(raft_event::compact{log_index{1}, log_index{1}});
+  REQUIRE(peer.pending_writes() == 1);
+  SUBCASE("no command comes") {
+    CHECK(leads_for(1) == 5s);
+  }
+  SUBCASE("the followers commit a command at once") {
+    REQUIRE(peer.proposes("never durable").first);
+    replies(3, 2);
+    CHECK(leads_for(2) == 500ms);
+  }
+}
+
+TEST_CASE_FIXTURE(led_group, "A transfer waits for slow commits, up to a bound") {
+  const auto pass = [&](duration span, std::uint64_t match) {
+    for (const auto end = peer.now() + span; peer.now() < end; peer.wait(100ms)) {
+      replies(2, match);
+      replies(3, match);
+    }
+  };
+  REQUIRE(peer.proposes("x").first);
+  peer.disk_catches_up();
+  REQUIRE(peer.hears(hand_over{nobody}).why_not.empty());
+  pass(2400ms, 1);
+  SUBCASE("the successor gets as long again for its vote") {
+    pass(3300ms, 2);
+    CHECK(peer.says<timeout_now>().about.to == peer_id{2});
+    pass(200ms, 2);
+    CHECK(peer.says<timeout_now>().about.to == peer_id{3});
+    pass(4200ms, 2);
+  }
+  SUBCASE("the commit never comes") {
+    pass(8500ms, 1);
+  }
+  CHECK(peer.core().is_handing_over());
+  peer.wait(100ms);
+  CHECK(peer.core().is_leader());
+  CHECK_FALSE(peer.core().is_handing_over());
+}
+
+TEST_CASE("The wait for a successor grows with slow syncs and commits, and not with a hang") {
+  handover_wait wait{500ms};
+  const instant began{1h};
+  peer_state state;
+  state.is_leader = true;
+  state.term = term_number{4};
+  state.recent_sync = 1ms;
+  wait.note(state, began);
+  CHECK(wait.extra() == 8ms);
+  const auto extra_after = [&](duration span) {
+    wait.note(state, began + span);
+    return wait.extra();
+  };
+  SUBCASE("its own syncs are slow") {
+    state.sync_pending_for = 1200ms;
+    CHECK(extra_after(1s) == 9600ms);
+    state.recent_sync = 2s;
+    CHECK(extra_after(2s) == 10s);
+    state.is_leader = false;
+    CHECK(extra_after(6s) == 10s);
+    CHECK(extra_after(7s) == 0s);
+    state.term = term_number{5};
+    CHECK(extra_after(7s) == 10s);
+  }
+  SUBCASE("a commit is slow, and then hangs") {
+    state.last = log_index{1};
+    CHECK(extra_after(1s) == 8s);
+    CHECK(extra_after(5s) == 0s);
+  }
+  SUBCASE("commits are quick, and one is always open") {
+    for (int step = 1; step <= 3; ++step) {
+      state.commit = state.commit.next();
+      state.last = state.commit.next();
+      CHECK(extra_after(step * 1s) == 8ms);
+    }
+  }
 }
 
 TEST_CASE("A leader that nobody could replace ignores its disk's stalls") {

@@ -100,7 +100,11 @@ bool needs_shards(mutant awake) {
 /// Returns the kind of fault whose lasting condition finds a mutant; empty for the others.
 std::string lasting_fault_for(mutant awake) {
   switch (awake) {
-  case mutant::U3: return "slow-disk";
+  case mutant::U3:
+  case mutant::U30:
+  case mutant::U31:
+  case mutant::U32:
+  case mutant::U33: return "slow-disk";
   case mutant::U7: return "way";
   case mutant::U8:
   case mutant::U9:

@@ -71,6 +71,27 @@ TEST_CASE("a submit costs one sync of the log, however many writes, groups and b
   }
 }
 
+TEST_CASE("a submit reports each of its syncs but the last") {
+  simulated_disk disk{1};
+  log_storage log{disk, "d/log", small_segments()};
+  const auto all_syncs = [&] { return disk.count().syncs + disk.count().directory_syncs; };
+  std::uint64_t reported = 0;
+  log.report_syncs_to([&] { CHECK(all_syncs() == ++reported); });
+  std::uint64_t most_syncs = 0;
+  for (std::uint64_t index = 1; index < 60; index += 2) {
+    const auto term = 1 + index / 7;
+    const auto before = reported = all_syncs();
+    const std::string value(700, 'x');
+    log.submit({voting(g0, term), appending(g0, {batch(term, index, {value}), batch(term, index + 1, {value})})},
+               [] {});
+    CHECK(all_syncs() == reported + 1);
+    most_syncs = std::max(most_syncs, all_syncs() - before);
+    if (index > 30) // From here on, new segments come from spares.
+      run_chores(log);
+  }
+  CHECK(most_syncs >= 5);
+}
+
 TEST_CASE("what is written and not synced is not durable") {
   simulated_disk disk{1};
   log_storage log{disk, "d/log", small_segments()};

@@ -209,4 +209,30 @@ TEST_CASE("A node whose disk stalls ends on SIGTERM all the same") {
   CHECK_MESSAGE(end->words() == "exit code 0", on.three.log_tails());
 }
 
+TEST_CASE("On slow disks, a leader that gets SIGTERM hands over, and answers the write that it has read") {
+  stalling_cluster on{{"--client-deadline", "30s"}};
+  auto& three = on.three;
+  INFO(three.log_tails());
+  three.await_level();
+  for (const auto& each : three.cluster.members())
+    on.faults.slow_down(each.id, 1200ms);
+  three.set(three.await_leader(), "key", "slow");
+  const auto leader = three.await_leader();
+  auto client = resp_client::connect(three.cluster.at(leader).client, 10s);
+  std::vector<resp_reply> replies;
+  std::jthread writing{[&] {
+    do
+      replies.push_back(client.call({"INCR", "count"}, fault_patience));
+    while (!replies.back().is_lost());
+  }};
+  REQUIRE(comes_true([&] { return three.call(leader, {"EXISTS", "count"}).number == 1; }, fault_patience));
+  auto& node = *three.cluster.at(leader).process;
+  node.send_signal(SIGTERM);
+  REQUIRE(node.wait(fault_patience));
+  writing.join();
+  const auto answered = replies.size() - 1;
+  CHECK(three.get(three.other_than(leader), "count") == std::to_string(answered));
+  CHECK(contents(three.cluster.at(leader).log).find("event=hands_over") != std::string::npos);
+}
+
 TEST_SUITE_END();
