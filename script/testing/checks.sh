@@ -5,7 +5,7 @@
 
 # The suites by their labels. Whatever has none of these labels runs with the suites in virtual time.
 with_server='clients|process|programs|hosts|redis|migration|modes|security|health|http|browser|native_client|sharded'
-with_sockets="$with_server|loop|links|embedding|library|examples|packaging|manual"
+with_sockets="$with_server|loop|links|embedding|lifetimes|library|examples|packaging|manual"
 only_deeper='installed|released|full'
 of_raft=(cores peer persistence stories scripted links embedding) # These also build without app/.
 
@@ -38,24 +38,26 @@ build_suites() {
 
 deeper_checks() {
   cat <<'END'
-redis-7.2    replies and events at the newest feature level are those of Redis 7.2; CI runs it for every commit
-mutants      the simulator finds each planted bug, and the lessons' recordings are current
-asan-sim     served and sharded runs of the simulator, under the address and undefined-behaviour sanitizers
-asan-store   the suites of store, commands and Lua, under the same
-seeds        all seeds and sizes of the tests that script/test samples, in virtual time
-cycles       the same with real processes: all their kills, stalls and moves
-installed    the examples, against the installed and the embedded library
-released     the examples of earlier releases, against today's library
-course       script/labs, which has a build of its own
-package      the Debian packages
-upgrade-0.2  a cluster of that release upgrades node by node, and goes back
-upgrade-0.3  the same, also with shards and TLS
-upgrade-0.4  the same, and a full cache
-upgrade-0.5  the same
-upgrade-0.6  the same
-epoll        the suites with real processes, without io_uring
-tsan         data that threads share, under the thread sanitizer
-fuzz-corpus  each committed input through its fuzz target, under the sanitizers
+redis-7.2       replies and events at the newest feature level are those of Redis 7.2; CI runs it for every commit
+mutants         the simulator finds each planted bug, and the lessons' recordings are current
+asan-sim        served and sharded runs of the simulator, under the address and undefined-behaviour sanitizers
+asan-store      the suites of store, commands and Lua, under the same
+asan-embedding  the library's objects on any thread and with each storage duration, under the same
+seeds           all seeds and sizes of the tests that script/test samples, in virtual time
+cycles          the same with real processes: all their kills, stalls and moves
+installed       the examples, against the installed and the embedded library
+released        the examples of earlier releases, against today's library
+course          script/labs, which has a build of its own
+package         the Debian packages
+upgrade-0.2     a cluster of that release upgrades node by node, and goes back
+upgrade-0.3     the same, also with shards and TLS
+upgrade-0.4     the same, and a full cache
+upgrade-0.5     the same
+upgrade-0.6     the same
+upgrade-0.7     the same
+epoll           the suites with real processes, without io_uring
+tsan            data that threads share, under the thread sanitizer
+fuzz-corpus     each committed input through its fuzz target, under the sanitizers
 END
 }
 
@@ -80,6 +82,7 @@ run_check() {
     mutants) build mutants mutants troupe && run mutants "$cores" -L '^mutants$' ;;
     asan-sim) build asan troupe && run asan "$cores" -R '^Short runs' ;;
     asan-store) build asan app_tests lua_tests redis_tests && run asan "$cores" -L '^(app|lua|redis)$' ;;
+    asan-embedding) build asan lifetimes_tests && run asan "$cores" -L '^lifetimes$' ;;
     seeds) build release && FULL_TESTS=1 run release "$cores" -L "^($(sampling_suites)full)\$" -LE "^($with_server)\$" ;;
     cycles) build release && FULL_TESTS=1 run release "$side_by_side" -L "^($(sampling_suites)full)\$" -L "^($with_server)\$" ;;
     installed) build release suite_installed && run release "$(script/build --jobs)" -L '^installed$' ;;

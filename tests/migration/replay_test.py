@@ -1,6 +1,6 @@
-"""Logs and snapshots of release 0.4 replay to the state that it had.
+"""Logs and snapshots of releases 0.4 and 0.7 replay to the state that they had.
 
-The logs hold that release's state hashes, and a node stops if its own differ. That also covers what no command shows.
+The logs hold the release's state hashes, and a node stops if its own differ. That also covers what no command shows.
 """
 import pathlib
 import subprocess
@@ -8,19 +8,20 @@ import time
 import unittest
 
 from servers import PROGRAMS, Case, wait_for
-from stored_clusters import listing, start_locks, start_servers
+from stored_clusters import listing, start_kv, start_locks, start_servers
 
-ARCHIVE = pathlib.Path(__file__).resolve().parent.parent / "released/b1b3121b/replays.tar.gz"
+RELEASED = pathlib.Path(__file__).resolve().parent.parent / "released"
+OF_0_4, OF_0_7 = RELEASED / "b1b3121b/replays.tar.gz", RELEASED / "0c384e42/library.tar.gz"
 
 
-def unpack(case, name):
-    subprocess.run(["tar", "-xzf", ARCHIVE, "-C", case.folder, name], check=True)
+def unpack(case, name, archive):
+    subprocess.run(["tar", "-xzf", archive, "-C", case.folder, name], check=True)
     return case.folder / name
 
 
 def replay_servers(case, name):
     """The nodes get no limit, so all refusals and evictions come from the log."""
-    stored = (unpack(case, name) / "contents.txt").read_text().splitlines()
+    stored = (unpack(case, name, OF_0_4) / "contents.txt").read_text().splitlines()
     nodes = start_servers(case, name)
     for each in nodes:
         case.assertEqual(listing(each), stored)
@@ -32,9 +33,9 @@ def replay_servers(case, name):
     case.assertEqual([each("GET", "written") for each in nodes], [b"today"] * 3)
 
 
-def replay_locks(case, name, program):
+def replay_locks(case, name, program, archive=OF_0_4):
     """The servers' clocks go back to the day of the data, when its leases still held."""
-    offset = int((unpack(case, name) / "time.txt").read_text()) + 60 - int(time.time())
+    offset = int((unpack(case, name, archive) / "time.txt").read_text()) + 60 - int(time.time())
     servers, ask = start_locks(case, name, PROGRAMS / program, f"FAKETIME={offset:+d}",
                                "FAKETIME_DONT_FAKE_MONOTONIC=1", "LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1")
     for number in range(1, 701):
@@ -68,6 +69,30 @@ class ReplayOfLocks(Case):
 
     def test_version_2(self):
         replay_locks(self, "locks-2", "lock_server")
+
+
+class ReplayOfTheLibrary(Case):
+    def test_locks_of_version_1(self):
+        replay_locks(self, "locks-1", "lock_server_1", OF_0_7)
+
+    def test_locks_of_version_1_in_the_program_of_version_2(self):
+        replay_locks(self, "locks-1", "lock_server", OF_0_7)
+
+    def test_locks_of_version_2(self):
+        replay_locks(self, "locks-2", "lock_server", OF_0_7)
+
+    def test_durable_peers(self):
+        unpack(self, "kv", OF_0_7)
+        stored = "".join(f"{number}," for number in range(1, 151))
+        for added in "today,", "again,":  # The second start reads what the first one has recorded.
+            servers, ask = start_kv(self, PROGRAMS)
+            self.assertEqual(ask("get numbers"), stored)
+            self.assertEqual(ask("get page"), "150".ljust(10000, "x"))
+            self.assertEqual(ask(f"append numbers {added}"), "OK")
+            stored += added
+            self.assertEqual([each.child.poll() for each in servers], [None] * 3)
+            for each in servers:
+                each.kill()
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Starts the clusters that tests/released/b1b3121b has stored: full servers, and the lock service."""
+"""Starts the clusters that tests/released has stored: full servers, the lock service and the key/value service."""
 import fcntl
 import hashlib
 import subprocess
@@ -10,7 +10,7 @@ NAMES = ["refusing", "refusing-sharded", "evicting", "evicting-sharded", "locks-
 
 def links_of(name):
     """Reserves and returns the addresses that the stored configuration names."""
-    first = 23111 + 10 * NAMES.index(name)
+    first = 23111 + 10 * [*NAMES, "kv"].index(name)
     fcntl.lockf(PORT_LOCKS, fcntl.LOCK_EX, 3, first)
     return [f"127.0.0.1:{first + number}" for number in range(3)]
 
@@ -42,11 +42,22 @@ def start_locks(case, name, program, *variables):
     servers = [Process(case, ["env", *variables, program, number, f"{name}/{number}", "127.0.0.1", port, *links])
                for number, port in enumerate(ports, 1)]
     words = [str(word) for port in ports for word in ("127.0.0.1", port)]
-    client = case.enterContext(subprocess.Popen([program.parent / "lock_client", "ada", *words], text=True,
-                                                stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+    return servers, start_client(case, program.parent / "lock_client", "ada", *words)
+
+
+def start_kv(case, programs):
+    """The same for the key/value service."""
+    links, ports = links_of("kv"), [free_port() for _ in range(3)]
+    servers = [Process(case, [programs / "kv_server", number, f"kv/{number}", port, *links])
+               for number, port in enumerate(ports, 1)]
+    return servers, start_client(case, programs / "kv_client", *map(str, ports))
+
+
+def start_client(case, *arguments):
+    client = case.enterContext(subprocess.Popen(arguments, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE))
     case.addCleanup(client.kill)
 
     def ask(line):
         print(line, file=client.stdin, flush=True)
         return client.stdout.readline().strip()
-    return servers, ask
+    return ask

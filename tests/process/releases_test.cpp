@@ -1,4 +1,4 @@
-// What releases 0.2 to 0.6 stored and offered stays good. Their files are in tests/released.
+// What releases 0.2 to 0.7 stored and offered stays good. Their files are in tests/released.
 #include "app/health/version.hpp"
 #include "tests/process/real_cluster.hpp"
 
@@ -26,6 +26,8 @@ constexpr stored_cluster stored_by_0_5{"95e6fb1e", "plain/", 4};
 constexpr stored_cluster sharded_by_0_5{"95e6fb1e", "sharded/", 4, 4, true};
 constexpr stored_cluster stored_by_0_6{"8919122e", "plain/", 5};
 constexpr stored_cluster sharded_by_0_6{"8919122e", "sharded/", 5, 4, true};
+constexpr stored_cluster stored_by_0_7{"0c384e42", "plain/", 6};
+constexpr stored_cluster sharded_by_0_7{"0c384e42", "sharded/", 6, 4, true};
 
 std::string released_file(const std::string& commit, const std::string& name) {
   return TROUPE_RELEASED "/" + commit + '/' + name;
@@ -181,6 +183,14 @@ TEST_CASE("Four sharded data directories of release 0.6 open whole, and go on be
   check_data_directories(sharded_by_0_6);
 }
 
+TEST_CASE("Three data directories of release 0.7 open whole, and go on being written") {
+  check_data_directories(stored_by_0_7);
+}
+
+TEST_CASE("Four sharded data directories of release 0.7 open whole, and go on being written") {
+  check_data_directories(sharded_by_0_7);
+}
+
 TEST_CASE("A backup of release 0.2 is restored whole") {
   check_backup_in_new_directory(stored_by_0_2);
   check_backup_in_running_cluster(stored_by_0_2);
@@ -218,7 +228,15 @@ TEST_CASE("A backup of release 0.6's shards is restored whole") {
   check_backup_in_running_cluster(sharded_by_0_6);
 }
 
-TEST_CASE("Every command and INFO field of releases 0.2 to 0.6 remains") {
+TEST_CASE("A backup of release 0.7 is restored whole") {
+  check_backup_in_new_directory(stored_by_0_7);
+}
+
+TEST_CASE("A backup of release 0.7's shards is restored whole") {
+  check_backup_in_running_cluster(sharded_by_0_7);
+}
+
+TEST_CASE("Every command and INFO field of releases 0.2 to 0.7 remains") {
   real_cluster three{3, quick_elections()};
   three.start_all();
   three.set(peer_id{1}, "key", "value"); // Waits until the cluster serves.
@@ -248,6 +266,7 @@ TEST_CASE("Every command and INFO field of releases 0.2 to 0.6 remains") {
   check_names("b1b3121b", 386, 166);
   check_names("95e6fb1e", 386, 179);
   check_names("8919122e", 386, 179);
+  check_names("0c384e42", 386, 179);
 }
 
 TEST_CASE("A node reports its release, and each renamed field under both names") {

@@ -216,13 +216,15 @@ void upgrade_and_go_back(const old_cluster& old) {
   roll_to(troupe_program);
   roll_to(old_program);
 
-  // Once the feature level has risen, there is no way back.
+  // Once the feature level has risen, there is no way back. A release of the same level can always return.
+  const bool level_rises = old.level < highest_feature_level;
   const auto finish = [&] { return three.tool(first, {"upgrade", "finish"}); };
   const auto at_old_node = finish();
   CHECK(at_old_node.end.words() == "exit code 1");
   CHECK(has(at_old_node.err, "runs an older release"));
   three.restart_with(first, troupe_program);
-  CHECK(has(finish().err, "supports only feature level " + std::to_string(old.level)));
+  if (level_rises)
+    CHECK(has(finish().err, "supports only feature level " + std::to_string(old.level)));
   three.restart_with(peer_id{2}, troupe_program);
   three.restart_with(peer_id{3}, troupe_program);
   CHECK(three.nodes.await_status(first).promised_level == old.level);
@@ -239,8 +241,11 @@ void upgrade_and_go_back(const old_cluster& old) {
 
   three.load.reset();
   three.nodes.cluster.kill_hard(peer_id{3});
-  CHECK_FALSE(three.starts(peer_id{3}, old_program));
-  CHECK(has(three.nodes.log_tails(), old.level == 1 ? "written by a newer program" : "needs " + newest));
+  REQUIRE(three.starts(peer_id{3}, old_program) != level_rises);
+  if (level_rises)
+    CHECK(has(three.nodes.log_tails(), old.level == 1 ? "written by a newer program" : "needs " + newest));
+  else
+    three.check_data();
 }
 
 void upgrade_full_cache(const old_cluster& old) {
@@ -327,6 +332,19 @@ TEST_CASE("A sharded cluster with TLS of release 0.6 upgrades node by node under
 
 TEST_CASE("A full cache of release 0.6 upgrades node by node, and goes back" * doctest::skip()) {
   upgrade_full_cache({"0.6.0", 5});
+}
+
+TEST_CASE("A cluster of release 0.7 upgrades node by node under load, and goes back" * doctest::skip()) {
+  upgrade_and_go_back({"0.7.0", 6});
+}
+
+TEST_CASE("A sharded cluster with TLS of release 0.7 upgrades node by node under load, and goes back"
+          * doctest::skip()) {
+  upgrade_and_go_back({"0.7.0", 6, true});
+}
+
+TEST_CASE("A full cache of release 0.7 upgrades node by node, and goes back" * doctest::skip()) {
+  upgrade_full_cache({"0.7.0", 6});
 }
 
 } // namespace troupe

@@ -1,0 +1,129 @@
+// The key/value service of the course's lab 3. One runs beside each peer.
+#pragma once
+
+#include "clerk.hpp"
+
+#include <troupe/actors.hpp>
+
+#include <map>
+#include <stdexcept>
+#include <vector>
+
+namespace kv {
+
+struct options {
+  std::size_t snapshot_bytes = 1 << 20; ///< A snapshot follows so many bytes of commands. 0: never.
+  bool skips_duplicates = true;         ///< The tests fail without this,
+  bool uses_barrier = true;             ///< and without this.
+};
+
+troupe::shared_bytes encode(auto&... values) {
+  std::vector<char> bytes;
+  if (caf::binary_serializer{nullptr, bytes}(values...))
+    throw std::runtime_error{"a value cannot be encoded"};
+  return troupe::shared_bytes{std::string{bytes.begin(), bytes.end()}};
+}
+
+void decode(const troupe::shared_bytes& bytes, auto&... values) {
+  if (caf::binary_deserializer{nullptr, bytes.data(), bytes.size()}(values...))
+    throw std::runtime_error{"the log or the snapshot is another program's"};
+}
+
+using service_handle =
+    troupe::service_actor::extend_with<troupe::leadership_actor>::extend<caf::replies_to<request>::with<std::string>>;
+
+class service : public service_handle::base {
+public:
+  service(caf::actor_config& config, troupe::peer_handle peer, options chosen)
+      : service_handle::base{config}, peer_{std::move(peer)}, options_{chosen} {}
+
+  behavior_type make_behavior() override {
+    set_error_handler([](caf::error&) {}); // By default, a client that bounces a reply would end this actor.
+    send(troupe::controls_of(peer_), troupe::subscribe_to_leadership{service_handle{this}});
+    return {[this](kv::request& m) {
+              auto reply = make_response_promise<std::string>();
+              m.what == verb::get ? read(m.key, reply) : write(m, reply);
+              return reply;
+            },
+            [this](const troupe::applied_command& m) { apply(m); },
+            [this](const troupe::installed_snapshot& m) {
+              decode(m.state, values_, last_numbers_);
+              bytes_since_snapshot_ = 0;
+            },
+            // A former leader's commands may never commit. The clerks must try again.
+            [this](const troupe::leadership_change& m) {
+              for (; !m.is_leader && !waiters_.empty(); waiters_.erase(waiters_.begin()))
+                refuse(waiters_.begin()->second.reply, troupe::refusal::uncertain);
+            }};
+  }
+
+private:
+  using promise = caf::typed_response_promise<std::string>;
+  struct waiter {
+    std::uint64_t number = 0;
+    promise reply;
+  };
+
+  // Any peer can read. Behind the barrier, this service has every command that was committed before the request.
+  void read(const std::string& key, promise reply) {
+    if (!options_.uses_barrier)
+      return static_cast<void>(reply.deliver(value_of(key)));
+    request(troupe::controls_of(peer_), caf::infinite, troupe::read_barrier{})
+        .then(
+            [this, key, reply](const troupe::barrier_reply& m) mutable {
+              m.refused ? refuse(reply, *m.refused) : static_cast<void>(reply.deliver(value_of(key)));
+            },
+            [reply](const caf::error&) mutable { refuse(reply, troupe::refusal::stopped); });
+  }
+
+  // Only the leader can write. The clerk waits until its command comes back from the log.
+  void write(kv::request& command, promise reply) {
+    request(peer_, caf::infinite, troupe::start{encode(command)})
+        .then(
+            [this, clerk = command.clerk, number = command.number, reply](const troupe::start_reply& m) mutable {
+              if (m.refused)
+                refuse(reply, *m.refused);
+              else
+                waiters_[clerk] = {number, reply};
+            },
+            [reply](const caf::error&) mutable { refuse(reply, troupe::refusal::stopped); });
+  }
+
+  // A retry may put a command into the log twice. Every replica skips the second copy.
+  void apply(const troupe::applied_command& m) {
+    kv::request command;
+    decode(m.command, command);
+    if (auto& last = last_numbers_[command.clerk]; command.number > last || !options_.skips_duplicates) {
+      last = command.number;
+      if (command.what == verb::put)
+        values_[command.key].clear();
+      values_[command.key] += command.value;
+    }
+    if (const auto found = waiters_.find(command.clerk);
+        found != waiters_.end() && found->second.number == command.number)
+      waiters_.extract(found).mapped().reply.deliver(std::string{});
+
+    bytes_since_snapshot_ += m.command.size();
+    if (options_.snapshot_bytes > 0 && bytes_since_snapshot_ >= options_.snapshot_bytes) {
+      send(peer_, troupe::take_snapshot{m.index, encode(values_, last_numbers_)});
+      bytes_since_snapshot_ = 0;
+    }
+  }
+
+  [[nodiscard]] std::string value_of(const std::string& key) const {
+    return values_.contains(key) ? values_.at(key) : "";
+  }
+
+  static void refuse(promise& reply, troupe::refusal why) {
+    reply.deliver(caf::make_error(caf::sec::runtime_error, std::string{troupe::in_words(why)}));
+  }
+
+  troupe::peer_handle peer_;
+  options options_;
+  std::map<std::string, std::string> values_;
+  std::map<std::uint64_t, std::uint64_t> last_numbers_; ///< The table of duplicates, by clerk. Snapshots include it.
+  std::map<std::uint64_t, waiter> waiters_;             ///< By clerk.
+  std::size_t bytes_since_snapshot_ = 0;
+};
+
+} // namespace kv
