@@ -207,7 +207,7 @@ void notice_vanished(int socket, duration within) {
   constexpr int longest_idle = 32'767;
   const auto seconds = static_cast<int>(std::chrono::duration_cast<std::chrono::seconds>(within).count());
   const int probes = 2;
-  const int between = std::max(1, seconds / 4);
+  const int between = std::max({1, seconds / 4, (seconds - longest_idle + 1) / probes});
   set_option(socket, SOL_SOCKET, SO_KEEPALIVE, 1);
   set_option(socket, IPPROTO_TCP, TCP_KEEPIDLE, std::clamp(seconds - probes * between, 1, longest_idle));
   set_option(socket, IPPROTO_TCP, TCP_KEEPINTVL, between);

@@ -237,7 +237,8 @@ void client_registry::watch_output(client_connection& one) {
 
 void client_registry::schedule_output_check() {
   constexpr int checks_per_timeout = 8;
-  timers_.set(timer_kind::output, node_.now + limits_.vanished_after / checks_per_timeout);
+  constexpr duration longest_pause = std::chrono::minutes{1}; // A check must come before the kernel gives up.
+  timers_.set(timer_kind::output, node_.now + std::min(limits_.vanished_after / checks_per_timeout, longest_pause));
 }
 
 // TCP opens a full window only in steps of 64 KiB or more. With one message of 200 bytes a second, a step takes over

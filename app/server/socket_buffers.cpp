@@ -11,6 +11,18 @@
 
 namespace troupe::resp {
 
+namespace {
+
+/// Replaces the kernel's limit on retransmissions by a longer one, or restores it.
+/// A lasting TCP_USER_TIMEOUT would end a slow reader, and keep a vanished idle client or a closed socket for too long.
+void prolong_retransmissions(int socket, std::optional<duration> by) {
+  constexpr std::chrono::minutes usual_limit{16};
+  const int limit = by ? static_cast<int>((usual_limit + *by) / std::chrono::milliseconds{1}) : 0;
+  static_cast<void>(::setsockopt(socket, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit, sizeof limit));
+}
+
+} // namespace
+
 void bound_unsent_output(int socket) {
   const int bytes = 128 << 10;
   static_cast<void>(::setsockopt(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof bytes));
@@ -32,16 +44,20 @@ std::int64_t unread_bytes_in(int socket) {
   return ::ioctl(socket, FIONREAD, &bytes) == 0 ? bytes : 0;
 }
 
-std::optional<pending_output> pending_output_in(int socket) {
+std::optional<pending_output> check_pending_output(int socket, duration keepalive) {
   int bytes = 0;
   tcp_info info{};
   socklen_t size = sizeof info;
   if (::ioctl(socket, SIOCOUTQ, &bytes) != 0 || bytes == 0
-      || ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
+      || ::getsockopt(socket, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) {
+    prolong_retransmissions(socket, std::nullopt);
     return std::nullopt;
+  }
   using std::chrono::milliseconds;
   const milliseconds silent_for{std::min(info.tcpi_last_ack_recv, info.tcpi_last_data_recv)};
   const milliseconds stalled_for{info.tcpi_last_data_sent};
+  const bool is_awaited = info.tcpi_retransmits > 0 && stalled_for < silent_for && silent_for < keepalive;
+  prolong_retransmissions(socket, is_awaited ? std::optional{keepalive} : std::nullopt);
   // A full reader may drop what is in flight, and still reply to each of the ever rarer retransmissions.
   const bool is_unanswered = info.tcpi_unacked > 0 && stalled_for < silent_for && stalled_for >= milliseconds{500};
   return pending_output{silent_for, stalled_for, is_unanswered || info.tcpi_probes >= 2};

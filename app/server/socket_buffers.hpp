@@ -21,6 +21,7 @@ void drop_unsent_at_close(int socket);
 [[nodiscard]] std::int64_t unread_bytes_in(int socket);
 
 /// Returns nothing if the client has acknowledged all output, or if the socket is not TCP.
-[[nodiscard]] std::optional<pending_output> pending_output_in(int socket);
+/// The kernel gives up retransmitting after about 15 minutes. Repeated calls keep it going for `keepalive` of silence.
+[[nodiscard]] std::optional<pending_output> check_pending_output(int socket, duration keepalive);
 
 } // namespace troupe::resp

@@ -1,7 +1,13 @@
+#include "actors/link/socket.hpp"
 #include "tests/hosts/cluster.hpp"
 #include "tests/security/certificates.hpp"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <unistd.h>
+
 #include <algorithm>
+#include <fstream>
 #include <thread>
 
 using namespace troupe;
@@ -49,6 +55,39 @@ TEST_CASE("an idle client whose host answers stays, however long it says nothing
   REQUIRE(idle.call({"PING"}, 5s).text == "PONG");
   std::this_thread::sleep_for(8s);
   CHECK(idle.call({"PING"}, 5s).text == "PONG");
+}
+
+TEST_CASE("a silent client with output in flight outlasts the kernel's limit on retransmissions") {
+  TROUPE_NEEDS_HOSTS();
+  hosted_cluster one{2, 1};
+  {
+    const inside there{one.network.at(1)};
+    std::ofstream retries{"/proc/sys/net/ipv4/tcp_retries2"};
+    REQUIRE((retries << 4 << std::flush).good()); // About 6 seconds, in place of 15 minutes.
+  }
+  one.start(1, {"--client-keepalive", "12s"});
+  one.must_set({1}, "k", "v");
+  const auto before_silence = std::chrono::steady_clock::now();
+  const auto silent = subscriber_of(one, 2, "news");
+  one.network.unplug(2);
+  REQUIRE(one.call(1, {"PUBLISH", "news", "late"}).number == 1);
+  REQUIRE(comes_true([&] { return one.call(1, {"PUBSUB", "CHANNELS"}).elements.empty(); }, patience));
+  CHECK((std::chrono::steady_clock::now() - before_silence) / 1ms >= 11'900); // The kernel counts in ticks.
+}
+
+TEST_CASE("the probes of an idle client span the whole keepalive, up to a day") {
+  const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  const auto option = [socket](int name) {
+    int value = 0;
+    socklen_t size = sizeof value;
+    REQUIRE(::getsockopt(socket, IPPROTO_TCP, name, &value, &size) == 0);
+    return value;
+  };
+  for (const int seconds : {3, 7, 120, 3600, 65'535, 70'000, 86'400}) {
+    notice_vanished(socket, std::chrono::seconds{seconds});
+    CHECK(option(TCP_KEEPIDLE) + option(TCP_KEEPCNT) * option(TCP_KEEPINTVL) == seconds);
+  }
+  ::close(socket);
 }
 
 TEST_CASE("a subscriber whose window stays full gets all messages, and vanished subscribers are closed") {

@@ -605,7 +605,8 @@ void add_client_bounds(std::vector<setting>& table) {
   table.push_back(a_duration(
       named("client-keepalive", section,
             "A client is closed once its machine has been silent for this long, or its pipeline has stood still "
-            "behind unread replies. Raise it for clients that pause."),
+            "behind unread replies. Raise it for clients that pause. If a silent client's receive buffer is full, the "
+            "kernel gives up after 15 to 30 minutes (net.ipv4.tcp_retries2)."),
       120s, 3s, 24h, [](program_options& options) -> duration& { return node_of(options).client_vanished_after; }));
   gathered("batch-size",
            "The size at which a batch of clients' commands is full. Lower it for shorter pauses under bulk loads.",
