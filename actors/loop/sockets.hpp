@@ -90,7 +90,7 @@ private:
   void collect_events(std::optional<instant> until);
   void add_priority_events();
   stream& take(int descriptor, stream_owner& owner, bool is_listening);
-  void accept_from(const stream& listener);
+  void accept_from(stream& listener);
   void hear(stream& from, std::uint32_t events);
   void receive_all();
   void on_stream_received(stream& from, const socket_call& call);
@@ -104,7 +104,9 @@ private:
   void await_wake(std::optional<instant> until);
   void close_waiting(std::size_t most);
   void close_descriptor(std::unique_ptr<stream> which);
-  void refuse_one(const stream& listener);
+  [[nodiscard]] int refuse_one(const stream& listener);
+  void suspend(stream& listener);
+  void resume_listeners();
   void end_input(stream& of);
   static void release(std::vector<char>& output);
 
@@ -147,6 +149,8 @@ private:
   std::vector<stream*> batch_;           ///< The streams that are received from, or sent to, together.
   std::vector<socket_call> batch_calls_; ///< One for each of them.
   std::map<std::uint64_t, std::unique_ptr<stream>> streams_;
+  std::vector<std::uint64_t> suspended_; ///< The ids of listeners that could not accept.
+  instant resume_at_;                    ///< When they are watched again.
   std::vector<stream*> flushed_;
   std::vector<stream*> failed_;                 ///< TLS or epoll has refused them: they end in the next turn.
   std::size_t closes_left_ = turn_sockets;      ///< So many more descriptors are closed immediately in this turn.

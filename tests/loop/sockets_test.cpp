@@ -1,4 +1,5 @@
 #include "actors/loop/sockets.hpp"
+#include "tests/support/resource_limit.hpp"
 
 #include <doctest/doctest.h>
 
@@ -208,6 +209,30 @@ TEST_CASE("wait ends when it is woken, before or meanwhile, and at its time") {
   const auto begin = std::chrono::steady_clock::now();
   all.wait(begin + 20ms);
   CHECK(std::chrono::steady_clock::now() >= begin + 20ms);
+}
+
+TEST_CASE("Without a spare descriptor the loop sleeps, serves its streams, and accepts later") {
+  sockets all{each_interface()};
+  listener owner;
+  static_cast<void>(all.interface()); // The ring needs a descriptor, too.
+  pair_of_ends ends{all, owner};
+  connect_once(all, owner);
+  auto& closed_meanwhile = connect_once(all, owner);
+  {
+    const testing::resource_limit none_left{RLIMIT_NOFILE, 3};
+    const auto until = std::chrono::steady_clock::now() + 300ms;
+    int turns = 0;
+    for (; std::chrono::steady_clock::now() < until; ++turns)
+      all.wait(until);
+    CHECK(turns < 20);
+    ends.say("a");
+    turn(all);
+    CHECK(owner.heard == "a");
+    closed_meanwhile.close();
+  }
+  while (owner.heard == "a")
+    all.wait(std::nullopt); // Nothing but the end of the pause wakes it.
+  CHECK(owner.heard == "a+");
 }
 
 TEST_CASE("Hundreds of connections that all echo much at once each get their own bytes back") {
