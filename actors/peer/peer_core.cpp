@@ -443,11 +443,23 @@ void peer_core::handle(const take_snapshot& offer) {
 }
 
 void peer_core::handle(const snapshot_written& report) {
+  const auto index = report.what.at.index;
+  const bool is_replacement = report.trouble.empty() && snapshots_.is_damaged(index);
   if (report.trouble.empty())
     run_raft(report);
   const auto plan = snapshots_.handle(report);
   feed_.retry_waiting_for_copy();
   compact(plan);
+  if (is_replacement && raft_.is_leader()) // A transfer that has begun has the size of the damaged snapshot.
+    for (const auto& [id, one] : raft_.leadership()->followers())
+      if (one.match < index)
+        run_raft(raft_event::restart_replicator{id});
+}
+
+void peer_core::handle(const piece_read& read) {
+  snapshots_.handle(read);
+  if (const auto successor = snapshots_.take_due_successor(read); successor != nobody)
+    run_raft(hand_over{successor});
 }
 
 void peer_core::compact(snapshot_schedule::compaction plan) {

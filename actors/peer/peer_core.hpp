@@ -149,7 +149,7 @@ private:
   void handle(const snapshot_written& report);
   void handle(const snapshot_checked& report) { compact(snapshots_.handle(report)); }
   void handle(const fetch_piece& request) { snapshots_.handle(request); }
-  void handle(const piece_read& read) { snapshots_.handle(read); }
+  void handle(const piece_read& read);
 
   raft_output run_raft(const auto& event) {
     auto out = raft_.step(event, peer_.now);

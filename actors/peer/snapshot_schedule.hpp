@@ -2,6 +2,8 @@
 /// Decides when a peer takes a snapshot, and how far it then compacts the log (paper §7).
 #pragma once
 
+#include "actors/log_throttle.hpp"
+#include "actors/peer/handover_backoff.hpp"
 #include "actors/peer/peer_context.hpp"
 #include "actors/peer/snapshot_policy.hpp"
 
@@ -51,6 +53,12 @@ public:
   void handle(const fetch_piece& request);
   void handle(const piece_read& read);
   void handle(const snapshot_reply& reply);
+
+  /// Returns whether the newest snapshot has that index, and could not be read. Another one of that index replaces it.
+  [[nodiscard]] bool is_damaged(log_index index) const { return damaged_ == index && index == newest().at.index; }
+  /// Returns the voter to which this leader hands over now, or `nobody`. Call it after handling `read`.
+  /// A handover is due if a member needs a damaged snapshot, and no new one is being written.
+  [[nodiscard]] peer_id take_due_successor(const piece_read& read);
 
 private:
   /// Why the last snapshot was not written, and the pause after it.
@@ -105,6 +113,10 @@ private:
   instant retries_at_{};
   failure failure_;
   std::map<peer_id, sending> sending_;
+  std::optional<log_index> damaged_;
+  handover_backoff handovers_;
+  std::size_t handover_count_ = 0; ///< Successors take turns, because their snapshots may be damaged, too.
+  log_throttle warnings_;
 };
 
 } // namespace troupe

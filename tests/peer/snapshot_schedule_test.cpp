@@ -251,3 +251,72 @@ TEST_CASE_FIXTURE(timed_leader, "A state that has shrunk gets two snapshots, and
   apply(6, {});
   CHECK(actions() == 0);
 }
+
+namespace {
+
+/// Has stored its service's snapshot of index 10. Follower 2 has the whole log, and follower 3 nothing.
+struct service_leader : leader_parts {
+  service_leader() : leader_parts{{}, 20, 10} {
+    leader.hears_of_follower(3, 0);
+    offer();
+    store();
+  }
+
+  void offer() { schedule.handle(take_snapshot{log_index{10}, shared_bytes{"state"}}); }
+
+  void store() {
+    const snapshot_written report{{}, std::get<write_snapshot>(only<snapshot_request>()).what, {}};
+    leader.hears(report);
+    static_cast<void>(schedule.handle(report));
+    context.out.actions.clear();
+  }
+
+  /// Returns the successor that is due after a failed read for `follower`.
+  std::uint64_t fail_to_read(std::uint64_t follower, std::uint64_t index = 10) {
+    const piece_read read{{peer_id{follower}, leader.state().term(), 1, log_index{index}}, {}, "a wrong checksum"};
+    schedule.handle(read);
+    context.out.actions.clear();
+    return schedule.take_due_successor(read).value();
+  }
+
+  snapshot_schedule schedule{context, {}, false, true};
+};
+
+} // namespace
+
+TEST_CASE_FIXTURE(service_leader, "The peer shares the bytes of an offer, and the disk worker gets them in chunks") {
+  const auto state = std::make_shared<std::string>(3 << 20, 's');
+  schedule.handle(take_snapshot{log_index{11}, {state, *state}});
+  const auto view = std::get<write_snapshot>(only<snapshot_request>()).view;
+  state->back() = '!'; // A copy would not show this.
+  std::string all;
+  for (auto chunk = view->next_chunk(); !chunk.empty(); chunk = view->next_chunk()) {
+    CHECK(chunk.size() <= 1 << 20);
+    all += chunk;
+  }
+  CHECK((all == *state));
+}
+
+TEST_CASE_FIXTURE(service_leader, "An offer of the same index replaces only a damaged snapshot") {
+  offer();
+  CHECK(actions() == 0);
+  CHECK(fail_to_read(3, 9) == 0); // An older snapshot may be gone.
+  offer();
+  CHECK(actions() == 0);
+  fail_to_read(3);
+  offer();
+  store();
+  offer();
+  CHECK(actions() == 0);
+}
+
+TEST_CASE_FIXTURE(service_leader, "A leader with a damaged snapshot hands over, but only to a voter that needs none") {
+  SUBCASE("not at each failed read") {
+    CHECK(fail_to_read(3) == 2);
+    CHECK(fail_to_read(3) == 0);
+  }
+  SUBCASE("not if that voter's disk is full") {
+    leader.hears(follower_heard{peer_id{2}, leader.state().term(), 1, log_index{21}, 0, leader.now(), true});
+    CHECK(fail_to_read(3) == 0);
+  }
+}
