@@ -1,6 +1,7 @@
 #include "actors/logging.hpp"
 
 #include "messages/library_names.hpp"
+#include "persistence/host_process.hpp"
 
 #include <spdlog/sinks/stdout_sinks.h>
 
@@ -14,18 +15,27 @@ namespace troupe {
 
 namespace {
 
+class guarded_stderr_sink final : public spdlog::sinks::stderr_sink_mt {
+public:
+  void log(const spdlog::details::log_msg& message) override { // It also flushes.
+    const write_signal_guard guard;
+    spdlog::sinks::stderr_sink_mt::log(message);
+  }
+};
+
 // Registered, so that spdlog's own functions find it; stderr, since stdout is its user's.
 std::shared_ptr<spdlog::logger> make_default() {
   auto logger = spdlog::get("troupe");
   if (!logger) {
-    logger = spdlog::stderr_logger_mt("troupe");
+    logger = spdlog::create<guarded_stderr_sink>("troupe");
     logger->set_level(spdlog::level::warn);
   }
   return logger;
 }
 
 std::shared_ptr<spdlog::logger>& present() {
-  static auto logger = make_default();
+  // Never destroyed: a node may run after static objects have ended.
+  static auto& logger = *new std::shared_ptr<spdlog::logger>{make_default()};
   return logger;
 }
 

@@ -3,6 +3,9 @@
 
 #include "actors/link/tickets.hpp"
 #include "actors/link/url_password.hpp"
+#include "actors/log_quotes.hpp"
+#include "actors/logging.hpp"
+#include "actors/loop/calling_thread.hpp"
 #include "actors/node_calls.hpp"
 #include "actors/node_snapshots.hpp"
 #include "actors/peer/handles.hpp"
@@ -14,12 +17,12 @@
 #include "messages/features.hpp"
 #include "messages/shard_map.hpp"
 #include "persistence/file_system.hpp"
+#include "persistence/host_process.hpp"
 #include "persistence/node_backup.hpp"
 #include "troupe/node.hpp"
 #include "troupe/node_port.hpp"
 #include "troupe/replicated_machine.hpp"
 
-#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <mutex>
@@ -33,7 +36,7 @@ namespace {
 
 /// The default. No destructors: actors are running, and nothing that was promised needs them.
 void end_process(const node_end& end) {
-  std::fprintf(stderr, "troupe: %s\n", end.words.c_str());
+  print_to_stderr("troupe: " + end.words + '\n');
   std::_Exit(1);
 }
 
@@ -49,6 +52,21 @@ void require(bool holds, const std::string& words) {
     throw std::invalid_argument{"node_config: " + words};
 }
 
+/// Refuses the ticket of a cluster other than the one that the program names. The default name counts as none.
+/// A directory that has joined only gets a warning, since its data is that cluster's already.
+void check_cluster_name(const node_config& config, const join_ticket& ticket) {
+  const auto own = name_without_shards(config.cluster);
+  const auto theirs = name_without_shards(ticket.cluster);
+  if (own == theirs || own.empty() || own == node_config{}.cluster)
+    return;
+  const auto words = "ticket is for the cluster \"" + theirs + "\", but cluster is \"" + own + '"';
+  const auto noted = data_directory::read_identity(*real_file_system(), config.data_directory);
+  const bool has_joined = noted && noted->cluster == ticket.cluster && noted->ticket.empty();
+  require(has_joined, words + ". Get a ticket from a member of \"" + own + "\", or correct the name");
+  logs().warn("event=cluster_name_ignored why={} remedy={}", in_log_quotes(words),
+              in_log_quotes("this directory has joined " + theirs + ". If that is right, correct config.cluster"));
+}
+
 /// Fills in what the ticket says.
 node_config with_ticket(node_config config) {
   if (config.ticket.empty())
@@ -57,6 +75,7 @@ node_config with_ticket(node_config config) {
   require(ticket.has_value(), "ticket is damaged, or is none of change_members");
   require(config.id == nobody || config.id == ticket->id, "ticket is for " + node_name(ticket->id));
   config.id = ticket->id;
+  check_cluster_name(config, *ticket);
   require(shards_in_name(ticket->cluster) == shards_in_name(config.cluster),
           "ticket is for the cluster \"" + ticket->cluster + "\", which has another number of shards");
   config.cluster = ticket->cluster;
@@ -201,13 +220,15 @@ struct own_system {
 
 } // namespace
 
-node_config for_start(node_config config) {
+node_config for_start(node_config config) try {
   config = with_ticket(std::move(config));
   auto& [certificate, key, ca, crl] = config.certificates;
   for (auto* path : {&config.data_directory, &certificate, &key, &ca, &crl})
     if (!path->empty())
       *path = std::filesystem::absolute(*path).string();
   return config;
+} catch (...) {
+  rethrow_renamed();
 }
 
 node_options checked_options(const node_config& config) {
@@ -219,18 +240,6 @@ node_end_handler end_handler_of(const node_config& config) {
     end.words = with_library_names(std::move(end.words));
     then(end);
   };
-}
-
-void rethrow_renamed() {
-  try {
-    throw;
-  } catch (const storage_error& failure) {
-    throw storage_error{failure.file(), failure.offset(), with_library_names(failure.why()), failure.kind(), failure.records()};
-  } catch (const listen_error& failure) {
-    throw listen_error{with_library_names(failure.what())};
-  } catch (const tls_error& failure) {
-    throw tls_error{with_library_names(failure.what())};
-  }
 }
 
 void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer) try {
@@ -265,7 +274,7 @@ struct node::inside {
   std::once_flag stopped;
 
   inside(caf::actor_system* given, const node_config& config, const std::shared_ptr<state_machine>& machine,
-         const typed_parts::typed_interface* typed = nullptr, const sharding::setup* sharded = nullptr) try
+         const typed_parts::typed_interface* typed, const sharding::setup* sharded) try
       : system{given ? *given : own.emplace().system}, has_agenda{machine && machine->effects_and_timers() != nullptr},
         observer{config.http ? config.http(config) : nullptr}, running{system, *files, options_of(config, machine.get(), sharded), machine,
                 end_handler_of(config)},
@@ -274,6 +283,10 @@ struct node::inside {
         public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, shards{running.shards()},
         shard_count{shards_in_name(config.cluster)}, started_with{config} {
     caf::anon_send(peer, keep_operations{.for_first_leader = true, .for_later_leaders = typed != nullptr});
+    port->attach_functor([](const caf::error& why) {
+      if (why == caf::exit_reason::kill)
+        logs().error("event=port_killed why=\"this node takes no more operations of its program\" remedy=\"restart it\"");
+    });
     if (has_agenda) {
       courier = spawn_courier(system, peer, config.options.client_deadline);
       relay = spawn_effect_relay(system, peer, config.options.effect_bytes);
@@ -282,6 +295,14 @@ struct node::inside {
       observer->attach(system, running);
   } catch (...) {
     rethrow_renamed();
+  }
+
+  static std::unique_ptr<inside> start(caf::actor_system* given, node_config config,
+                                       const std::shared_ptr<state_machine>& machine,
+                                       const typed_parts::typed_interface* typed = nullptr,
+                                       const sharding::setup* sharded = nullptr) {
+    const logger_guard guard;
+    return std::make_unique<inside>(given, for_start(std::move(config)), machine, typed, sharded);
   }
 
   ~inside() { stop(); }
@@ -295,7 +316,7 @@ struct node::inside {
       if (observer)
         observer->stop();
       // The port hears of the peer's end, and answers what still waits.
-      caf::scoped_actor self{system};
+      const blocking_caller self{system};
       for (const auto& each : {caf::actor_cast<caf::actor>(port), courier, relay})
         if (each) {
           self->monitor(each);
@@ -333,7 +354,7 @@ struct node::inside {
   }
 
   [[nodiscard]] shard_result ask(const sharding::ask_controller& request) const {
-    caf::scoped_actor self{system};
+    const blocking_caller self{system};
     shard_result result{change_result::kind::unknown, "the node has stopped"};
     self->request(shards, caf::infinite, request)
         .receive([&](shard_result& answer) { result = std::move(answer); }, [](const caf::error&) {});
@@ -344,23 +365,22 @@ struct node::inside {
 
 node::node(node_config config, std::shared_ptr<state_machine> machine) {
   require_machine(machine);
-  inside_ = std::make_unique<inside>(nullptr, for_start(std::move(config)), std::move(machine));
+  inside_ = inside::start(nullptr, std::move(config), machine);
 }
 
 node::node(caf::actor_system& system, node_config config, std::shared_ptr<state_machine> machine) {
   require_machine(machine);
-  inside_ = std::make_unique<inside>(&system, for_start(std::move(config)), std::move(machine));
+  inside_ = inside::start(&system, std::move(config), machine);
 }
 
 node::node(caf::actor_system& system, node_config config, std::shared_ptr<state_machine> machine,
            const typed_parts::typed_interface& typed)
-    : inside_{std::make_unique<inside>(&system, for_start(std::move(config)), std::move(machine), &typed)} {}
+    : inside_{inside::start(&system, std::move(config), machine, &typed)} {}
 
 node::node(node_config config, std::shared_ptr<state_machine> machine, const sharding::setup& shards) {
   if (machine && machine->stored_checkpoint())
     throw std::invalid_argument{"sharded_node: the state machine has a state on disk"};
-  inside_ = std::make_unique<inside>(nullptr, for_start(with_shards(std::move(config), shards)), std::move(machine),
-                                     nullptr, &shards);
+  inside_ = inside::start(nullptr, with_shards(std::move(config), shards), machine, nullptr, &shards);
 }
 
 node::~node() = default;
@@ -390,13 +410,12 @@ std::future<std::vector<outcome>> node::submit_all(std::vector<std::string> comm
 }
 
 peer_state node::state() const {
-  caf::scoped_actor self{inside_->system};
+  const blocking_caller self{inside_->system};
   peer_state answer;
   self->request(inside_->peer, caf::infinite, ask_state{})
       .receive([&](peer_state& state) { answer = std::move(state); },
                [&](const caf::error&) { answer.role = "stopped"; });
-  answer.waits_for = with_library_names(std::move(answer.waits_for));
-  return answer;
+  return for_embedder(std::move(answer));
 }
 
 void node::watch_leadership(std::function<void(const leadership_change&)> then) {
@@ -426,8 +445,10 @@ log_index node::backup(const std::string& path) {
 }
 
 log_index node::restore(const std::string& path, const std::map<peer_id, std::string>& directories,
-                        const std::string& cluster, const state_machine* program) {
+                        const std::string& cluster, const state_machine* program) try {
   return restore_node_backup(*real_file_system(), path, directories, cluster, program);
+} catch (...) {
+  rethrow_renamed();
 }
 
 std::string node::listening_at() const {

@@ -4,6 +4,7 @@
 
 #include "actors/running_node.hpp"
 #include "messages/library_names.hpp"
+#include "persistence/library_errors.hpp"
 #include "troupe/node.hpp"
 
 #include <string>
@@ -11,6 +12,7 @@
 namespace troupe {
 
 /// Returns `config` with what its ticket says, and with absolute paths, which also hold after a `chdir`.
+/// Throws as the constructor of `node` does.
 [[nodiscard]] node_config for_start(node_config config);
 
 /// Returns the options of a node without a state machine. Throws `std::invalid_argument` or `tls_error`.
@@ -18,9 +20,6 @@ namespace troupe {
 
 /// Returns a handler that calls `config.on_end`, or else ends the process.
 [[nodiscard]] node_end_handler end_handler_of(const node_config& config);
-
-/// Throws the present exception again, with the library's names in its advice.
-[[noreturn]] void rethrow_renamed();
 
 /// Executes `node::reload_certificates`. `observer` may be null.
 void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer);

@@ -1,6 +1,8 @@
 #include "actors/node_calls.hpp"
 
 #include "actors/link/tickets.hpp"
+#include "actors/loop/calling_thread.hpp"
+#include "actors/members/remedies.hpp"
 #include "messages/library_names.hpp"
 
 #include <algorithm>
@@ -10,9 +12,16 @@
 
 namespace troupe {
 
+peer_state for_embedder(peer_state state) {
+  if (state.waits_for.empty())
+    state.waits_for = why_not_joined(state.id, state.members);
+  state.waits_for = with_library_names(std::move(state.waits_for));
+  return state;
+}
+
 peer_id await_leader(const peer_actor& peer, duration timeout, peer_id other_than) {
   const auto began = std::chrono::steady_clock::now();
-  const caf::scoped_actor self{peer.home_system()};
+  const blocking_caller self{peer.home_system()};
   self->monitor(peer);
   self->send(peer, subscribe_to_leadership{caf::actor_cast<leadership_actor>(self)});
   peer_id leader;
@@ -29,7 +38,7 @@ peer_id await_leader(const peer_actor& peer, duration timeout, peer_id other_tha
 }
 
 change_result transfer_leadership(const peer_actor& peer, const node_config& config, peer_id to) {
-  const caf::scoped_actor self{peer.home_system()};
+  const blocking_caller self{peer.home_system()};
   std::string why_not = "the node has stopped";
   self->request(peer, caf::infinite, hand_over{to})
       .receive([&](std::string& words) { why_not = std::move(words); }, [](const caf::error&) {});
@@ -47,7 +56,7 @@ change_result change_members_at(const node_actor& node, const node_config& confi
   const auto prepared = prepare(change, config.insecure || config.tls == tls_mode::require);
   if (!prepared.wrong.empty())
     return {change_result::kind::not_done, with_library_names(prepared.wrong)};
-  const caf::scoped_actor self{node.home_system()};
+  const blocking_caller self{node.home_system()};
   change_result result{change_result::kind::unknown, "the node has stopped"};
   self->request(node, caf::infinite, prepared.request)
       .receive([&](const change_outcome& outcome) { result = prepared.result_of(outcome, config.cluster); },

@@ -1,11 +1,14 @@
 /// \file
-/// The blocking calls that `node` and `durable_peer` share. node.hpp documents them.
+/// The calls that `node` and `durable_peer` share. node.hpp documents them.
 #pragma once
 
 #include "actors/peer/handles.hpp"
 #include "troupe/node.hpp"
 
 namespace troupe {
+
+/// Returns `state` as an embedding program gets it. Its `waits_for` has the library's names, and also covers a join.
+[[nodiscard]] peer_state for_embedder(peer_state state);
 
 /// Returns the first known leader that is not `other_than`. Returns `nobody` after `timeout`, or if the peer stops.
 [[nodiscard]] peer_id await_leader(const peer_actor& peer, duration timeout, peer_id other_than = nobody);

@@ -1,6 +1,7 @@
 #include "actors/node_snapshots.hpp"
 
 #include "actors/answering.hpp"
+#include "actors/loop/calling_thread.hpp"
 #include "messages/snapshot_content.hpp"
 #include "messages/wire.hpp"
 #include "persistence/node_backup.hpp"
@@ -55,7 +56,7 @@ public:
 
 private:
   peer_actor peer_;
-  caf::scoped_actor self_;
+  blocking_caller self_;
   order_ended ended_;
 };
 

@@ -54,6 +54,10 @@ file(WRITE ${house}/app/kv/trie.hpp "#include \"app/cli/main.cpp\"\n")
 expect("app/kv/trie.hpp:1: includes upward: app/cli/main.cpp")
 
 build_house()
+file(WRITE ${house}/actors/peer/peer.cpp "caf::scoped_actor self{system};\n")
+expect("actors/peer/peer.cpp:1: this keeps its actor system from ending")
+
+build_house()
 file(WRITE ${house}/app/attic/box.hpp "\n")
 expect("app/attic/box.hpp:1: its folder is not in the list")
 

@@ -1,6 +1,7 @@
 #include "troupe/durable_log.hpp"
 
 #include "persistence/data_directory.hpp"
+#include "persistence/library_errors.hpp"
 #include "persistence/log_storage.hpp"
 
 #include <filesystem>
@@ -107,11 +108,13 @@ private:
 } // namespace
 
 std::shared_ptr<storage> open_durable_log(std::string directory, const durable_log_owner& owner,
-                                          std::size_t segment_bytes) {
+                                          std::size_t segment_bytes) try {
   if (!directory.empty()) // The program may change its working directory later.
     directory = std::filesystem::absolute(directory).string();
   std::random_device dice; // For the identity of a new directory.
   return std::make_shared<durable_log>(std::move(directory), owner, segment_bytes, draw_uuid(dice));
+} catch (...) {
+  rethrow_renamed();
 }
 
 } // namespace troupe

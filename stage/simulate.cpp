@@ -2,6 +2,7 @@
 #include "troupe/stage.hpp"
 
 #include "actors/logging.hpp"
+#include "persistence/host_process.hpp"
 #include "stage/report/finding.hpp"
 
 #include <cstdio>
@@ -79,7 +80,7 @@ public:
     if (now - last_ < std::chrono::seconds{2})
       return;
     last_ = now;
-    std::fprintf(stderr, "simulator: %s\n", line.c_str());
+    print_to_stderr("simulator: " + line + '\n');
   }
 
 private:

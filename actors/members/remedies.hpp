@@ -2,6 +2,7 @@
 /// Advice that both the links and the program print. `replace` ends a disk for good, so it always comes last.
 #pragma once
 
+#include "troupe/members.hpp"
 #include "troupe/types.hpp"
 
 #include <algorithm>
@@ -28,6 +29,21 @@ namespace troupe {
 [[nodiscard]] inline std::string used_ticket_remedy(peer_id id, bool has_quorum) {
   return "start node " + std::to_string(id.value()) + " only on the data directory that has joined. "
       + lost_disk_remedy(id, has_quorum);
+}
+
+/// Returns whom `self` waits for while its ticket is unused. Empty once it has joined.
+[[nodiscard]] inline std::string why_not_joined(peer_id self, const std::vector<member_info>& members) {
+  bool is_invited = false;
+  std::string others;
+  for (const auto& each : members)
+    if (each.id == self)
+      is_invited = each.role == member_role::invited;
+    else if (each.role != member_role::invited)
+      others += (others.empty() ? "node " : ", node ") + std::to_string(each.id.value()) + " at " + each.address;
+  if (!is_invited)
+    return {};
+  return "no leader has accepted this node's ticket yet; it waits for " + others
+      + ". Check that they run, have a leader, and can be reached from here";
 }
 
 } // namespace troupe

@@ -2,6 +2,7 @@
 
 #include "actors/tls/names.hpp"
 #include "actors/tls/pem.hpp"
+#include "actors/tls/secrets.hpp"
 
 #include <algorithm>
 #include <array>
@@ -17,6 +18,7 @@ constexpr std::int64_t warning_seconds = std::int64_t{14} * 86'400;
 
 /// Without resumption every connection shows its certificate, and the newest revocation list judges it.
 owned<SSL_CTX> new_context() {
+  keep_openssl_at_exit();
   owned<SSL_CTX> context{SSL_CTX_new(TLS_method())};
   if (!context || SSL_CTX_set_cipher_list(context.get(), "ECDHE+AESGCM:ECDHE+CHACHA20") != 1)
     throw tls_error{"OpenSSL cannot be set up: " + take_error()};

@@ -24,7 +24,12 @@ std::string in_hexadecimal(std::span<const unsigned char> bytes) {
 
 } // namespace
 
+void keep_openssl_at_exit() {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+}
+
 std::string hash_of(std::string_view password) {
+  keep_openssl_at_exit();
   std::array<unsigned char, SHA256_DIGEST_LENGTH> hash{};
   const auto* done = SHA256(reinterpret_cast<const unsigned char*>(password.data()), password.size(), hash.data());
   TROUPE_ASSERT(done != nullptr, "OpenSSL has SHA-256");
@@ -36,6 +41,7 @@ bool is_same_hash(std::string_view one, std::string_view other) {
 }
 
 std::string random_digits(std::size_t count) {
+  keep_openssl_at_exit();
   std::vector<unsigned char> bytes((count + 1) / 2);
   const int done = RAND_bytes(bytes.data(), static_cast<int>(bytes.size()));
   TROUPE_ASSERT(done == 1, "the system gives random bytes");

@@ -8,6 +8,10 @@
 
 namespace troupe::tls {
 
+/// Initialises OpenSSL without its cleanup at exit, since a node may run after that. Call it before any use of OpenSSL.
+/// It changes nothing if the program has used OpenSSL before.
+void keep_openssl_at_exit();
+
 /// SHA-256, as 64 hexadecimal digits in lower case. It is quick, so passwords have to be long and random.
 [[nodiscard]] std::string hash_of(std::string_view password);
 

@@ -18,6 +18,7 @@
 #include "app/cli/stop_signals.hpp"
 #include "app/cli/transfer_command.hpp"
 #include "app/cli/upgrade_command.hpp"
+#include "persistence/host_process.hpp"
 
 #include <csignal>
 #include <iostream>

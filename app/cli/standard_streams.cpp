@@ -9,12 +9,6 @@
 
 namespace troupe {
 
-void reserve_standard_streams() {
-  for (const int descriptor : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
-    if (::fcntl(descriptor, F_GETFD) < 0)
-      ::open("/dev/null", O_RDONLY); // It gets the lowest free number.
-}
-
 bool flush_stdout() {
   if (!std::cout.flush() || std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
     return false;

@@ -6,10 +6,6 @@
 
 namespace troupe {
 
-/// Occupies each of the descriptors 0 to 2 that is closed. Writes to it still fail.
-/// Otherwise the next file or socket would get its number, and the program's output. Call this first.
-void reserve_standard_streams();
-
 /// Flushes stdout. Returns false if any write through `std::cout` or `printf` has failed.
 [[nodiscard]] bool flush_stdout();
 

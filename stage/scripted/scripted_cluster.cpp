@@ -1,6 +1,7 @@
 // The calls of troupe/scripted_cluster.hpp.
 #include "troupe/scripted_cluster.hpp"
 
+#include "actors/loop/calling_thread.hpp"
 #include "messages/program_version.hpp"
 #include "messages/text.hpp"
 #include "stage/scripted/hosts.hpp"
@@ -49,6 +50,7 @@ public:
 
   /// Calls `act`, and handles all messages that wait. Turns a checker's verdict into a `cluster_failure`.
   void run(const std::function<void()>& act) try {
+    const logger_guard guard;
     runtime().judge().demand();
     act();
     runtime().settle();
@@ -127,11 +129,15 @@ private:
   bool has_failed_ = false;
 };
 
-scripted_cluster::scripted_cluster(machine_factory factory, const scripted_options& options)
-    : impl_{std::make_unique<impl>(std::move(factory), options)} {}
+scripted_cluster::scripted_cluster(machine_factory factory, const scripted_options& options) {
+  const logger_guard guard;
+  impl_ = std::make_unique<impl>(std::move(factory), options);
+}
 
-scripted_cluster::scripted_cluster(service_factory factory, const scripted_options& options)
-    : impl_{std::make_unique<impl>(std::move(factory), options)} {}
+scripted_cluster::scripted_cluster(service_factory factory, const scripted_options& options) {
+  const logger_guard guard;
+  impl_ = std::make_unique<impl>(std::move(factory), options);
+}
 
 scripted_cluster::~scripted_cluster() = default;
 

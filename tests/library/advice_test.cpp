@@ -81,6 +81,8 @@ TEST_CASE("The exceptions and the log of a node and a durable peer advise what t
   CHECK_THROWS_WITH(start(config), Contains("in config.peers, and then use change_members"));
   const auto service = two.system.spawn(pass_on, caf::actor_cast<caf::actor>(two.test));
   CHECK_THROWS_WITH(static_cast<void>(make(two.system, config, service)), Contains("and then use change_members"));
+  CHECK_THROWS_WITH(static_cast<void>(open_durable_log(config.data_directory, {"troupe", peer_id{2}, {peer_id{2}}})),
+                    Contains("Use config.id = 1, or"));
 
   config = two.config(0);
   config.peers[peer_id{3}] = free_addresses(1)[0];

@@ -1,0 +1,34 @@
+/// \file
+/// Lets a program's thread call the library, and leaves nothing of CAF behind on that thread.
+#pragma once
+
+#include <caf/all.hpp>
+
+namespace troupe {
+
+/// Each spawn gives its thread a reference to the actor system's logger, and `~actor_system` waits for all of those.
+/// For example, a pool thread calls `node::state` once, and then idles. The node's destructor would never return.
+///
+/// This guard drops that reference at its end, unless the thread had it before. Each public call that spawns needs one.
+class logger_guard {
+public:
+  logger_guard() = default;
+  ~logger_guard() {
+    if (caf::logger::current_logger() != before_)
+      caf::logger::set_current_actor_system(nullptr);
+  }
+
+  logger_guard(const logger_guard&) = delete;
+  logger_guard& operator=(const logger_guard&) = delete;
+
+private:
+  const caf::logger* before_ = caf::logger::current_logger();
+};
+
+/// The actor through which a thread makes a blocking call. `script/check` allows the library no other scoped actor.
+class blocking_caller : private logger_guard, public caf::scoped_actor {
+public:
+  explicit blocking_caller(caf::actor_system& system) : caf::scoped_actor{system} {}
+};
+
+} // namespace troupe

@@ -1,0 +1,33 @@
+/// \file
+/// Keeps Troupe's writes from harming the process that hosts it.
+#pragma once
+
+#include <csignal>
+#include <string_view>
+
+namespace troupe {
+
+/// While it exists, a failed write of this thread only returns its error. Otherwise the kernel also sends a signal that
+/// ends the process: SIGPIPE if a pipe has no reader, and SIGXFSZ beyond `ulimit -f`.
+///
+/// It blocks both, and discards the one that `errno` explains at its end. Masks and handlers are then as before.
+class write_signal_guard {
+public:
+  write_signal_guard();
+  ~write_signal_guard();
+
+  write_signal_guard(const write_signal_guard&) = delete;
+  write_signal_guard& operator=(const write_signal_guard&) = delete;
+
+private:
+  sigset_t mask_before_{};
+};
+
+/// Writes `text` to stderr. A failure is ignored.
+void print_to_stderr(std::string_view text);
+
+/// Occupies each of the descriptors 0 to 2 that is closed. Writes to it still fail.
+/// Otherwise the next file or socket would get its number, and with it the output that was meant for that stream.
+void reserve_standard_streams();
+
+} // namespace troupe
