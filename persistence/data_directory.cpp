@@ -253,7 +253,7 @@ data_directory::data_directory(file_system& files, std::string path, std::string
     const auto names = files_.list(path_);
     if (std::ranges::count(names, "identity.room") > 0) // A log alone may be of an unfinished restore.
       throw storage_error{path_ + "/identity",
-                          "missing: a node has run here, but has no identity now. " + keep_the_directory};
+                          "missing: a node has run here, but has no identity now. " + keep_the_directory()};
     if (const auto stray = stray_names(names); !stray.empty())
       throw storage_error{path_,
                           "holds files, but no identity of a node: " + stray
@@ -376,7 +376,7 @@ std::optional<data_directory::content> data_directory::read_identity(file_system
     throw storage_error{identity_path,
                         newer ? "written by a newer program, or damaged: its first line is \""
                                 + text.substr(0, text.find('\n')) + "\""
-                              : "damaged: it does not match its checksum. " + keep_the_directory,
+                              : "damaged: it does not match its checksum. " + keep_the_directory(),
                         newer ? damage::none : damage::corrupt};
   return read;
 }
@@ -402,7 +402,7 @@ void data_directory::require_ours(const std::string& cluster, peer_id node, cons
                             + ", or another directory",
                         damage::none};
   if (content_.changed_members.has_removed(content_.disk))
-    throw storage_error{path_, removed_from_cluster, damage::none};
+    throw storage_error{path_, removed_from_cluster(), damage::none};
   if (content_.changed_members.version == 0 && content_.members != members)
     throw storage_error{path_,
                         "belongs to a cluster of nodes " + list_of(content_.members) + "; asked for were nodes "

@@ -49,9 +49,10 @@
 
 namespace troupe {
 
-inline const std::string removed_from_cluster =
-    "this node was removed from its cluster, and its disk never returns. To use the machine again, get a ticket with "
-    "troupe member add, and name a new data directory";
+[[nodiscard]] inline std::string removed_from_cluster() {
+  return "this node was removed from its cluster, and its disk never returns. To use the machine again, get a ticket "
+         "with troupe member add, and name a new data directory";
+}
 
 /// A data directory in use. Locked until destroyed.
 class data_directory {

@@ -93,7 +93,7 @@ std::optional<found_hint> find_hint(file_system& files, const std::string& direc
     throw storage_error{path, 0,
                         "damaged: both copies of what was durable, this and the one at offset "
                             + std::to_string(distance_bytes)
-                            + ". Without them a log that lost its end would look whole. " + keep_the_directory};
+                            + ". Without them a log that lost its end would look whole. " + keep_the_directory()};
   newest->bad_copies = bad;
   newest->has_unreadable_block = unreadable_at.has_value();
   return newest;

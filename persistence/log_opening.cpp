@@ -32,7 +32,8 @@ std::string made(file_system& files, std::string directory, bool must_exist) {
                         "missing, though this node has had a log: its votes and what it has acknowledged are gone. "
                         "Put back the directory itself, never an older copy"};
   if (must_exist && !has_segments(files, directory))
-    throw storage_error{directory, "has no segment: what this node has acknowledged is missing. " + keep_the_directory};
+    throw storage_error{directory,
+                        "has no segment: what this node has acknowledged is missing. " + keep_the_directory()};
   files.make_directories(directory);
   return directory;
 }
@@ -69,7 +70,7 @@ log_storage::log_storage(file_system& files, std::string directory, log_options 
   options_.segment_bytes = whole_blocks(options_.segment_bytes);
   if (!log.end && !votes_.groups().empty())
     throw storage_error{directory_ + "/" + segment_name(1),
-                        "missing, though the file `votes` shows that there was a log. " + keep_the_directory};
+                        "missing, though the file `votes` shows that there was a log. " + keep_the_directory()};
   judge(log);
   // All is read and trusted: only now is anything changed. First what was read and decides what is done is written
   // again: after a sync that failed it may be in the machine's memory alone, and a sync would not save it.
@@ -213,7 +214,7 @@ void log_storage::judge_snapshots() {
                               + " on before what is bad, and there is no snapshot of what they follow",
                           damage::corrupt,
                           {},
-                          keep_the_directory};
+                          keep_the_directory()};
     require_no_gap(directory_ + "/snapshots", group, log.start(), found);
   }
   for (const auto& [group, found] : all) {

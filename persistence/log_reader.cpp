@@ -51,7 +51,7 @@ std::string records_words(const lsn_range& range) {
 
 storage_error damage_at(std::string file, std::optional<std::uint64_t> offset, std::string reason,
                         std::optional<lsn_range> records, damage kind) {
-  return {std::move(file), offset, std::move(reason), kind, records, keep_the_directory};
+  return {std::move(file), offset, std::move(reason), kind, records, keep_the_directory()};
 }
 
 /// The segments of the log, in order.

@@ -68,7 +68,7 @@ std::string read_needed(file_system& files, const std::string& path) {
   auto part = read_readable(files, path);
   if (part.unreadable_at)
     throw storage_error{path, part.unreadable_at, "damaged: the device cannot read it", damage::corrupt, {},
-                        keep_the_directory};
+                        keep_the_directory()};
   return std::move(part.bytes);
 }
 

@@ -68,7 +68,7 @@ void require_remembered_terms(const std::string& directory, const std::unordered
                           "damaged: group " + std::to_string(group.value()) + " is said to be in term "
                               + std::to_string(votes.of(group).current_term.value())
                               + ", but its log has an entry of term " + std::to_string(log.last_term().value())
-                              + ". A vote may be lost. " + keep_the_directory};
+                              + ". A vote may be lost. " + keep_the_directory()};
 }
 
 } // namespace troupe

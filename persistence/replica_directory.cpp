@@ -53,11 +53,11 @@ replica_directory::replica_directory(file_system& files, const std::string& data
 replica_list replica_directory::read_list(file_system& files, const std::string& data_directory) {
   const auto path = replica_list_path(data_directory);
   if (!files.exists(path))
-    throw storage_error{path, "is missing", damage::corrupt, {}, keep_the_directory};
+    throw storage_error{path, "is missing", damage::corrupt, {}, keep_the_directory()};
   const auto whole = read_needed(files, path);
   const auto bytes = std::string_view{whole}.substr(0, whole.size() - std::min(whole.size(), sizeof(std::uint32_t)));
   if (bytes.empty() || wire_reader{std::string_view{whole}.substr(bytes.size())}.take<std::uint32_t>() != crc32c(bytes))
-    throw storage_error{path, "has a wrong checksum", damage::corrupt, {}, keep_the_directory};
+    throw storage_error{path, "has a wrong checksum", damage::corrupt, {}, keep_the_directory()};
   number_reader in{bytes};
   const auto format = in.next();
   replica_list list{in.next<group_id>(), {}};

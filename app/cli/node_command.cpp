@@ -120,7 +120,7 @@ void end_node(const node_end& end, log_format format) {
   while (spdlog::thread_pool()->queue_size() > 0)
     ::poll(nullptr, 0, 1);
   if (is_removed)
-    end_at_once({node_end::reason::bad_data, removed_from_cluster}, format);
+    end_at_once({node_end::reason::bad_data, removed_from_cluster()}, format);
   ::_exit(static_cast<int>(exit_code::ok));
 }
 

@@ -2,6 +2,7 @@
 /// Assertions of our own, on in every build: a peer that has found a bug in itself must stop, not guess.
 #pragma once
 
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -30,6 +31,7 @@ inline void (*on_failed_assertion)(const failed_assertion& what) = nullptr;
 [[noreturn]] inline void assertion_failed(const failed_assertion& what) {
   if (on_failed_assertion != nullptr)
     on_failed_assertion(what);
+  std::signal(SIGPIPE, SIG_IGN); // The process must end by the abort, also if nobody reads stderr.
   std::fprintf(stderr, "troupe: %s\n", to_string(what).c_str());
   std::abort();
 }

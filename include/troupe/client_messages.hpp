@@ -154,7 +154,7 @@ struct peer_state {
   /// peer's timer. 0 if no pause reached half the minimum election timeout.
   duration longest_pause{};
   /// For a managed node: why its cluster is not founded yet. The text gives the addresses of members that are missing
-  /// or disagree. Empty once the cluster is founded.
+  /// or disagree. A node with a ticket names the members here until it has joined. Empty otherwise.
   std::string waits_for;
   /// The term of the entry at `last`, or of the snapshot's last entry if the log is empty behind it; 0 before any. With
   /// `last` it tells which of two logs is more up to date (paper §5.4.1).
@@ -275,6 +275,7 @@ struct installed_snapshot {
 /// stores it as its snapshot and drops its log up to there. Deliveries go on meanwhile. Ignored if `index` is not after
 /// the newest snapshot, or was not delivered yet. While one snapshot is being written, only the newest further one
 /// waits. Commands in the service's mailbox count as delivered, so offer only an index that you have handled.
+/// The peer shares `state` until it is written. An offer of the newest index replaces a snapshot that proved damaged.
 struct take_snapshot {
   log_index index;
   shared_bytes state;

@@ -104,7 +104,8 @@ struct node_config {
   tls_mode tls = tls_mode::off;
   tls_files certificates = {};
   /// A ticket from `change_members`: this node joins that cluster instead of founding one. `id`, `cluster` and `peers`
-  /// are then optional. Later starts need either the ticket or those three.
+  /// are then optional. Later starts need either the ticket or those three. A new directory refuses the ticket if
+  /// `cluster` is neither the default nor the ticket's.
   std::string ticket = {};
   /// From 1 to `highest_feature_level`. The cluster rises to this level as soon as all members support it, and cannot
   /// go back then. Release 0.2 reads what level 1 writes, and release 0.3 what level 2 writes. See `command::level`.
@@ -122,6 +123,7 @@ struct node_config {
 };
 
 /// A running node. All members may be called from any thread, but not from the state machine and not from a callback.
+/// So may the constructor and the destructor. "In your process" in docs/develop/nodes.md covers signals and `fork`.
 ///
 /// Logs warnings to stderr by default (see logging.hpp). One thread runs sockets, Raft and the state machine; a second
 /// takes over during long commands. Two threads use the disk, and one records peers' identities. CAF adds two workers,

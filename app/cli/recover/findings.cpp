@@ -37,7 +37,7 @@ std::string position_in_words(const log_position& at) {
 
 /// Without the advice that a node gives when it refuses to start.
 std::string without_advice(std::string reason) {
-  const auto advice = ". " + keep_the_directory;
+  const auto advice = ". " + keep_the_directory();
   if (const auto at = reason.find(advice); at != std::string::npos)
     reason.erase(at, advice.size());
   return reason;
