@@ -1,9 +1,11 @@
-// docs/internals/disk-format.md describes the file.
+// docs/internals/disk-format.md describes the files.
 #include "actors/layout_file.hpp"
 
 #include "messages/program_version.hpp"
 #include "messages/wire.hpp"
+#include "troupe/replicated_machine.hpp"
 
+#include <map>
 #include <stdexcept>
 
 namespace troupe {
@@ -25,8 +27,55 @@ std::string encode_layouts(const state_machine& machine, program_version highest
   return has_any ? bytes : std::string{};
 }
 
-/// Returns the file without its checksum. That is empty if the file is missing or damaged.
-std::string read_layouts(file_system& files, const std::string& path) try {
+void require_layouts(const state_machine& machine, std::string_view recorded, program_version used) {
+  wire_reader in{recorded};
+  for (unsigned version = 1; version <= used; ++version) {
+    std::vector<std::uint64_t> layout;
+    for (auto left = in.take<std::uint32_t>(); left > 0 && in.sound(); --left)
+      layout.push_back(in.take<std::uint64_t>());
+    require_layout(machine, static_cast<program_version>(version), layout);
+  }
+}
+
+using typed_parts::message_layout;
+using layouts_by_tag = std::map<std::pair<typed_parts::tag_kind, std::string>, message_layout>;
+
+std::vector<message_layout> message_layouts_of(const state_machine& machine) {
+  const auto* typed = dynamic_cast<const typed_parts::typed_machine*>(&machine);
+  return typed != nullptr ? typed->message_layouts() : std::vector<message_layout>{};
+}
+
+layouts_by_tag decode_message_layouts(std::string_view bytes) {
+  layouts_by_tag all;
+  for (wire_reader in{bytes}; in.left() > 0;) {
+    message_layout one;
+    one.kind = static_cast<typed_parts::tag_kind>(in.take<std::uint8_t>());
+    one.since = in.take<program_version>();
+    one.checksum = in.take<std::uint64_t>();
+    one.tag = in.take_bytes(in.take<std::uint8_t>());
+    if (!in.sound())
+      return {};
+    all.emplace(std::pair{one.kind, one.tag}, one);
+  }
+  return all;
+}
+
+std::string encode_message_layouts(const layouts_by_tag& all) {
+  std::string bytes;
+  wire_writer out{bytes};
+  for (const auto& [key, one] : all) {
+    out.put(static_cast<std::uint8_t>(one.kind));
+    out.put(one.since);
+    out.put(one.checksum);
+    out.put(static_cast<std::uint8_t>(one.tag.size()));
+    bytes += one.tag;
+  }
+  return bytes;
+}
+
+} // namespace
+
+std::string read_record(file_system& files, const std::string& path) try {
   const auto whole = read_whole(files, path);
   wire_reader in{whole};
   const auto checksum = in.take<std::uint32_t>();
@@ -38,33 +87,21 @@ std::string read_layouts(file_system& files, const std::string& path) try {
   return {};
 }
 
-void write_layouts(file_system& files, const std::string& path, const std::string& layouts) try {
+void write_record(file_system& files, const std::string& path, const std::string& bytes) try {
   std::string checksum;
-  wire_writer{checksum}.put(crc32c(layouts));
-  replace_durably(files, path, checksum + layouts);
+  wire_writer{checksum}.put(crc32c(bytes));
+  replace_durably(files, path, checksum + bytes);
 } catch (const io_error& failure) {
   if (!failure.is_lack_of_room())
     throw;
 }
-
-void require_layouts(const state_machine& machine, std::string_view recorded, program_version used) {
-  wire_reader in{recorded};
-  for (unsigned version = 1; version <= used; ++version) {
-    std::vector<std::uint64_t> layout;
-    for (auto left = in.take<std::uint32_t>(); left > 0 && in.sound(); --left)
-      layout.push_back(in.take<std::uint64_t>());
-    require_layout(machine, static_cast<program_version>(version), layout);
-  }
-}
-
-} // namespace
 
 void check_and_record_layouts(file_system& files, const std::string& path, const state_machine& machine,
                               program_version used, program_version highest) {
   const auto own = encode_layouts(machine, highest);
   if (own.empty())
     return;
-  const auto recorded = read_layouts(files, path);
+  const auto recorded = read_record(files, path);
   try {
     require_layouts(machine, recorded, used);
   } catch (const std::runtime_error& changed) {
@@ -72,7 +109,41 @@ void check_and_record_layouts(file_system& files, const std::string& path, const
                              + path};
   }
   if (own != recorded)
-    write_layouts(files, path, own);
+    write_record(files, path, own);
+}
+
+void check_message_layouts(file_system& files, const std::string& path, const state_machine& machine,
+                           program_version used) {
+  const auto recorded = decode_message_layouts(read_record(files, path));
+  for (const auto& own : message_layouts_of(machine)) {
+    const auto found = recorded.find({own.kind, own.tag});
+    if (found == recorded.end() || found->second.checksum == own.checksum || found->second.since > used)
+      continue;
+    throw std::runtime_error{
+        std::string{"the layout of the "} + (own.kind == typed_parts::tag_kind::effect ? "effect" : "message") + " \""
+        + own.tag
+        + "\" has changed, and the stored data may hold its former fields. Nothing is lost. Run the former program, or "
+          "keep the former fields under this tag and give the new ones a new tag. If the program that ran last was the "
+          "wrong one, or no host's log, timer or effect holds this tag, delete "
+        + path};
+  }
+}
+
+void record_message_layouts(file_system& files, const std::string& path, const state_machine& machine) {
+  const auto own = message_layouts_of(machine);
+  if (own.empty())
+    return;
+  const auto before = read_record(files, path);
+  auto all = decode_message_layouts(before);
+  for (const auto& each : own) {
+    if (each.since == 0) // A read.
+      continue;
+    auto& one = all.try_emplace({each.kind, each.tag}, each).first->second;
+    one.since = one.checksum == each.checksum ? std::min(one.since, each.since) : each.since;
+    one.checksum = each.checksum;
+  }
+  if (const auto bytes = encode_message_layouts(all); bytes != before)
+    write_record(files, path, bytes);
 }
 
 } // namespace troupe

@@ -1,5 +1,6 @@
 /// \file
-/// The files `layout` and `shard-layout` of a data directory. They show a changed state also where no snapshot does.
+/// The files `layout` and `message-layout` of a data directory, and those for shards. They show a changed state also
+/// where no snapshot does, and a changed message.
 #pragma once
 
 #include "persistence/file_system.hpp"
@@ -9,10 +10,23 @@
 
 namespace troupe {
 
+/// Returns what `write_record` has written. That is empty if the file is missing or damaged.
+[[nodiscard]] std::string read_record(file_system& files, const std::string& path);
+/// Replaces the file durably by `bytes` and their checksum. On a full disk it stays as it is.
+void write_record(file_system& files, const std::string& path, const std::string& bytes);
+
 /// Throws `std::runtime_error` if the machine has changed a recorded layout of the versions up to `used`.
 /// Otherwise records the layouts of the versions up to `highest`. A missing or damaged file, or a full disk, stops
 /// nothing.
 void check_and_record_layouts(file_system& files, const std::string& path, const state_machine& machine,
                               program_version used, program_version highest);
+
+/// Throws `std::runtime_error` if a replicated actor has changed the recorded layout of a tag that the versions up to
+/// `used` store. Writes nothing.
+void check_message_layouts(file_system& files, const std::string& path, const state_machine& machine,
+                           program_version used);
+
+/// Records a replicated actor's tags. A dropped tag keeps its record, because the log may still hold it.
+void record_message_layouts(file_system& files, const std::string& path, const state_machine& machine);
 
 } // namespace troupe

@@ -5,6 +5,8 @@
 #include "troupe/handler_context.hpp"
 
 #include <concepts>
+#include <cstddef>
+#include <functional>
 #include <type_traits>
 #include <utility>
 
@@ -32,6 +34,9 @@ requires(State::version::highest_program_version >= 1) struct version_of<State> 
 template <class State>
 using logged_tags = decltype(joined(typename State::messages{}, typename timers_of<State>::type{}));
 
+/// Calls `work` on a stack with so many bytes more than a usual one, and waits for it. Throws what `work` throws.
+void call_with_stack(std::size_t more_bytes, const std::function<void()>& work);
+
 /// `State` and its former structs. Only the one for the version in force has data.
 template <class State, class Former = typename version_of<State>::former>
 struct state_chain {
@@ -57,11 +62,23 @@ struct state_chain {
     return Former::messages::find(tag, [](auto) {}) ? state_chain<Former>::first_with(tag) : first;
   }
 
+  /// Returns the first version whose struct has that name in any of its lists of tags.
+  static program_version first_storing(std::string_view tag) {
+    using all = decltype(joined(logged_tags<Former>{}, typename effects_of<Former>::type{}));
+    return all::find(tag, [](auto) {}) ? state_chain<Former>::first_storing(tag) : first;
+  }
+
   void switch_to(program_version version) {
     earlier.switch_to(version);
-    if constexpr (converts)
-      if (version == first)
-        state = State::convert(std::exchange(earlier.state, Former{}));
+    if constexpr (converts) {
+      if (version != first)
+        return;
+      const auto convert = [this] { state = State::convert(std::exchange(earlier.state, Former{})); };
+      if constexpr (is_large<State> || is_large<Former>) // A parameter and a result by value are on the stack.
+        call_with_stack(4 * (sizeof(State) + sizeof(Former)), convert);
+      else
+        convert();
+    }
   }
 
   State state{};
@@ -74,6 +91,7 @@ struct state_chain<State, void> {
 
   static auto visit(auto& self, program_version, const auto& then) { return then(self.state); }
   static program_version first_with(std::string_view) { return first; }
+  static program_version first_storing(std::string_view) { return first; }
   void switch_to(program_version) {}
 
   State state{};

@@ -70,6 +70,12 @@ struct tags {
     return ((name == Tags::name && (then(Tags{}), true)) || ...);
   }
 
+  /// Calls `then(tag)` for each tag.
+  template <class Then>
+  static void for_each([[maybe_unused]] const Then& then) {
+    (then(Tags{}), ...);
+  }
+
   /// Appends the bytes of a message whose type is in the list.
   template <class Message>
   static void save(const Message& message, std::string& out, operation what = operation::command) {

@@ -38,6 +38,26 @@ std::string name_of_command(const state_machine& machine, const command& what) {
       + text(what.index);
 }
 
+/// Returns what a replicated actor's `inspect` loses: of the command, or of the state, timers and effects after it.
+std::optional<std::string> loss_after(const state_machine& machine, const agenda* its_agenda, std::string_view content,
+                                      std::uint64_t last_effect) {
+  using typed_parts::split_tag, typed_parts::tag_kind;
+  const auto* typed = dynamic_cast<const typed_parts::typed_machine*>(&machine);
+  if (typed == nullptr)
+    return std::nullopt;
+  static_cast<void>(strip_sender(content));
+  if (auto loss = typed->find_loss(split_tag(content), tag_kind::logged))
+    return loss;
+  for (const auto& [name, each] : its_agenda->timers())
+    if (auto loss = typed->find_loss(split_tag(each.command), tag_kind::logged))
+      return loss;
+  for (const auto& each : its_agenda->effects())
+    if (auto loss =
+            each.id > last_effect ? typed->find_loss(split_tag(each.content.view()), tag_kind::effect) : std::nullopt)
+      return loss;
+  return typed->find_loss_in_state();
+}
+
 } // namespace
 
 replica_comparison::place replica_comparison::place_of(peer_id id, const command& what) {
@@ -66,7 +86,9 @@ std::string replica_comparison::apply(peer_id id, state_machine& machine, comman
   }
   if (first.replicas == 0)
     first = own;
-  ++first.replicas;
+  if (++first.replicas == 1)
+    if (const auto loss = loss_after(machine, its_agenda, what.content, last_effect))
+      return "after " + name_of_command(machine, what) + ", " + *loss;
 
   const auto* part = first.state && own.state && first.state != own.state ? "state"
       : own.reply && first.reply != own.reply                             ? "reply"

@@ -21,6 +21,7 @@ public:
   void note_start(peer_id id) { last_timers_.erase(id); }
 
   /// Applies one command or timer. Returns how the result differs from an earlier replica's, or an empty string.
+  /// For a replicated actor, it also returns a field that a restart, a timer or an effect would lose.
   [[nodiscard]] std::string apply(peer_id id, state_machine& machine, command what, answer_list& answers);
 
 private:

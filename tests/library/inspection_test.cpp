@@ -7,6 +7,7 @@
 #include <doctest/doctest.h>
 
 #include <deque>
+#include <filesystem>
 #include <map>
 #include <unordered_map>
 #include <unordered_set>
@@ -116,6 +117,119 @@ TEST_CASE("Bytes that do not fit are refused, but a state may gain fields at its
   CHECK(grown.z == 7);
   CHECK(grown.is_loaded);
   CHECK_THROWS(static_cast<void>(load_value<grown_point>(bytes_of(point{-1, ""}), true)));
+}
+
+/// `How` stands in for its `inspect`, so that each test can write one in place.
+template <class How>
+struct record {
+  friend caf::error inspect(auto& f, record& x) { return How{}(f, x); }
+  std::filesystem::path path;
+  std::string name;
+  int count = 0;
+  std::size_t cached = 0;
+};
+
+template <class How>
+record<How> reloaded(How) {
+  return load_value<record<How>>(bytes_of(record<How>{"/srv", "Name", 3, 4}));
+}
+
+auto after_load(auto act) {
+  return caf::meta::load_callback([act] { return act(), caf::error{}; });
+}
+
+struct as_text {
+  friend caf::error inspect(auto& f, as_text& x) {
+    auto text = x.path.string();
+    return f(text, after_load([&] { x.path = text; }));
+  }
+  std::filesystem::path& path;
+};
+
+/// A save would clear its path.
+struct only_loads {
+  friend caf::error inspect(auto& f, only_loads& x) {
+    std::string text;
+    auto failure = f(std::uint8_t{1}, text);
+    x.path = text;
+    return failure;
+  }
+  std::filesystem::path& path;
+};
+
+struct by_value {
+  friend caf::error inspect(auto& f, by_value x) { return f(x.count); }
+  int count = 0;
+};
+
+TEST_CASE("A value that is loaded into a temporary is an error, which names the type and the remedies") {
+  using typed_parts::lost_field;
+  CHECK_THROWS_AS(reloaded([](auto& f, auto& x) { return f(x.name, x.path.string()); }), lost_field);
+  CHECK_THROWS_AS(reloaded([](auto& f, auto& x) { return f(std::uint8_t{1}, x.count + 0); }), lost_field);
+  CHECK_THROWS_AS(reloaded([](auto& f, auto& x) { return f(std::make_tuple(x.name, x.count)); }), lost_field);
+  CHECK_THROWS_AS(reloaded([](auto& f, auto& x) { return f(point{1, x.name}); }), lost_field);
+  CHECK_THROWS_AS(reloaded([](auto& f, auto& x) { return f(x.path.string()), f(x.name); }), lost_field);
+  CHECK_THROWS_AS(reloaded([](auto& f, auto& x) {
+                    return f(std::tuple<int&, std::string>{x.count, x.name});
+                  }),
+                  lost_field);
+  const auto lossy = [](auto& f, auto& x) { return f(x.path.string()); };
+  using nested = std::unordered_map<int, std::optional<record<decltype(lossy)>>>;
+  CHECK_NOTHROW(static_cast<void>(load_value<nested>(bytes_of(nested{{1, {{}}}}))));
+  CHECK_THROWS_AS(
+      static_cast<void>(load_value<nested>(bytes_of(nested{{1, {{"", "", 0, 0}}}, {2, {{"/", "", 0, 0}}}}))),
+      lost_field);
+  for (const auto* words : {"the inspect of troupe::library::inspection_test::by_value ", "To keep", "To drop"})
+    CHECK_THROWS_WITH(static_cast<void>(load_value<std::vector<by_value>>(bytes_of(std::vector{by_value{1}}))),
+                      doctest::Contains{words});
+}
+
+TEST_CASE("Constants, ties, proxies and derived values load, also beside fields that a load changes") {
+  const auto check_with = [](auto more) {
+    using more_fields = decltype(more);
+    CHECK(reloaded([](auto& f, auto& x) { return f(std::uint8_t{2}, x.count), more_fields{}(f, x); }).count == 3);
+    CHECK(reloaded([](auto& f, auto& x) { return f(std::tie(x.count, x.cached)), more_fields{}(f, x); }).count == 3);
+    CHECK(reloaded([](auto& f, auto& x) { return f(as_text{x.path}), more_fields{}(f, x); }).path == "/srv");
+    CHECK(reloaded([](auto& f, auto& x) { return f(x.count * 2, x.count), more_fields{}(f, x); }).count == 3);
+    CHECK(reloaded([](auto& f, auto& x) {
+            return f(x.count, x.cached + 0, after_load([&] { x.cached = x.count + 1; })), more_fields{}(f, x);
+          }).cached
+          == 4);
+    CHECK(reloaded([]<class F>(F& f, auto& x) {
+            if constexpr (F::reads_state)
+              return f(std::pair{std::uint8_t{1}, x.path.string()}), more_fields{}(f, x);
+            else
+              return f(only_loads{x.path}), more_fields{}(f, x);
+          }).path
+          == "/srv");
+  };
+  check_with([](auto& f, auto&) { return f(); });
+  check_with([](auto& f, auto& x) { return f(x.name, after_load([&] { x.name += '!'; })); });
+  CHECK(reloaded([](auto& f, auto& x) { return f(std::tie(x.count), after_load([&] { ++x.count; })); }).count == 4);
+  CHECK(reloaded([](auto& f, auto& x) { return f(as_text{x.path}, after_load([&] { x.path /= "a"; })); }).path
+        == "/srv/a");
+}
+
+TEST_CASE("A temporary that was appended since the save is no loss, and hides none") {
+  const auto appended = [](auto& f, auto& x) { return f(x.count, after_load([&] { ++x.count; }), x.count + 1); };
+  CHECK(load_value<record<decltype(appended)>>(bytes_of(7), true).count == 8);
+  const auto lossy = [](auto& f, auto& x) { return f(x.count + 0, x.name); };
+  CHECK_THROWS_AS(static_cast<void>(load_value<record<decltype(lossy)>>(bytes_of(7), true)), typed_parts::lost_field);
+}
+
+template <class T>
+std::uint64_t layout_of() {
+  return typed_parts::layout_inspector::of_message<T>();
+}
+
+TEST_CASE("A message's layout never changes, and ignores only what its bytes ignore") {
+  CHECK(layout_of<std::tuple<point, std::optional<float>>>() == crc32c("i2*(i1,)?(f4,)"));
+  CHECK(layout_of<int>() == layout_of<by_value>());
+  CHECK(layout_of<int>() != layout_of<float>());
+  CHECK(layout_of<point>() != layout_of<grown_point>());
+  CHECK(layout_of<std::variant<int, int>>() != layout_of<std::variant<std::pair<int, int>>>());
+  const auto proxied = [](auto& f, auto& x) { return f(as_text{x.path}); };
+  CHECK(layout_of<record<decltype(proxied)>>() == layout_of<std::string>());
 }
 
 } // namespace troupe::library::inspection_test
