@@ -188,6 +188,11 @@ node_options options_of(const node_config& config, const state_machine* machine,
   if (shards != nullptr) {
     options.shards = *shards;
     options.shards->gather = config.gather;
+    // Other shards may have other messages, so a tag that shard 0 lacks is no reason.
+    if (const auto typed = std::dynamic_pointer_cast<const typed_parts::typed_machine>(shards->factory->make(0)))
+      options.shards->why_refused = [typed](std::string_view command) {
+        return typed->find_loss(typed_parts::split_tag(command), typed_parts::tag_kind::logged);
+      };
   }
   return options;
 }
@@ -283,10 +288,6 @@ struct node::inside {
         public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, shards{running.shards()},
         shard_count{shards_in_name(config.cluster)}, started_with{config} {
     caf::anon_send(peer, keep_operations{.for_first_leader = true, .for_later_leaders = typed != nullptr});
-    port->attach_functor([](const caf::error& why) {
-      if (why == caf::exit_reason::kill)
-        logs().error("event=port_killed why=\"this node takes no more operations of its program\" remedy=\"restart it\"");
-    });
     if (has_agenda) {
       courier = spawn_courier(system, peer, config.options.client_deadline);
       relay = spawn_effect_relay(system, peer, config.options.effect_bytes);

@@ -16,12 +16,23 @@ public:
   ~logger_guard() {
     if (caf::logger::current_logger() != before_)
       caf::logger::set_current_actor_system(nullptr);
+    else if (before_ != nullptr)
+      clear_at_thread_end();
   }
 
   logger_guard(const logger_guard&) = delete;
   logger_guard& operator=(const logger_guard&) = delete;
 
 private:
+  /// At a thread's end, CAF releases that reference and keeps its pointer. A static actor system would release it
+  /// again. Thread-local objects end in the reverse order, so this one clears the pointer before that.
+  static void clear_at_thread_end() {
+    struct clearer {
+      ~clearer() { caf::logger::set_current_actor_system(nullptr); }
+    };
+    thread_local const clearer at_end;
+  }
+
   const caf::logger* before_ = caf::logger::current_logger();
 };
 

@@ -21,7 +21,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-const std::string cluster_name = "stage";
+constexpr const char* cluster_name = "stage";
 constexpr auto turn = milliseconds{20};
 constexpr auto trouble_lasts = milliseconds{4000};
 /// What was said before things were mended must be forgotten first.

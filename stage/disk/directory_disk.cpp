@@ -12,8 +12,8 @@ namespace troupe {
 
 namespace {
 
-const std::string place = "data";
-const std::string cluster = "stage";
+constexpr const char* place = "data";
+constexpr const char* cluster = "stage";
 
 uuid random_uuid(dice& chance) {
   uuid id;
@@ -97,7 +97,7 @@ std::size_t directory_disk::snapshots(group_id group) const {
 
 std::size_t directory_disk::replica_directories() const {
   return static_cast<std::size_t>(std::ranges::count_if(
-      files_->list(place + "/groups"), [](const std::string& name) { return !name.starts_with("list"); }));
+      files_->list(std::string{place} + "/groups"), [](const std::string& name) { return !name.starts_with("list"); }));
 }
 
 void directory_disk::replace_files(std::unique_ptr<simulated_disk> files) {

@@ -144,6 +144,22 @@ TEST_CASE("A command that would lose a field is refused at its submission, and h
   CHECK(call(lossy_place{}) == 1);
 }
 
+TEST_CASE("A shard's command that would lose a field is refused at its submission") {
+  using machine = replicated_machine<mover<passed::temporary>>;
+  struct mover_factory final : shard_factory {
+    std::shared_ptr<state_machine> make(shard_id /*shard*/) override { return std::make_shared<machine>(); }
+  };
+  const one_host host;
+  sharded_node sharded{host.own, {.shards = 2, .replicas = 1}, std::make_shared<mover_factory>()};
+  const auto lossy = machine::encode(lossy_place{"/srv"});
+  const auto sound = machine::encode(lossy_place{});
+  REQUIRE(eventually([&] { return sharded.submit(1, sound).get().is_answered(); }));
+  CHECK(doctest::String{sharded.submit(1, lossy).get().answer.c_str()} == Contains(names_the_loss));
+  const auto both = sharded.submit_all(1, {lossy, sound}).get();
+  CHECK(both[0].refused == refusal::not_ready);
+  CHECK(machine::decode_reply<lossy_place>(both[1].answer) == 2);
+}
+
 TEST_CASE("A committed command that loses a field runs, and the log names it once") {
   one_host host;
   using sound = mover<passed::kept>;

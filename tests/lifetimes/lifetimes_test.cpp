@@ -48,8 +48,9 @@ std::string run_host(const std::string& owner, const std::string& storage) {
 }
 
 void check_all_storages(const std::string& owner) {
-  for (const std::string storage : {"automatic", "dynamic", "dynamic, made by a thread that ends", "thread", "static",
-                                    "static, made before main", "never destroyed"}) {
+  for (const std::string storage :
+       {"automatic", "dynamic", "dynamic, made by a thread that ends", "thread", "static", "static, made before main",
+        "static, with its actor system made by main", "never destroyed"}) {
     CAPTURE(storage);
     REQUIRE(run_host(owner, storage) == "exit 0");
   }

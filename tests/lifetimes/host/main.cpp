@@ -100,8 +100,9 @@ void run(const std::string& storage) {
       thread_local holder own;
       own.fill();
     }}.join();
-  } else if (storage == "static" || storage == "never destroyed") {
-    outermost.is_leaked = storage != "static";
+  } else if (storage == "static" || storage == "static, with its actor system made by main"
+             || storage == "never destroyed") {
+    outermost.is_leaked = storage == "never destroyed";
     outermost.fill();
   } else if (storage == "stderr without a reader" || storage == "stderr closed") {
     write_to_stderr(storage == "stderr closed");

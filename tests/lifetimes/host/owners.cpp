@@ -61,7 +61,10 @@ struct programs_system {
   programs_system() {
     config.set("scheduler.policy", caf::atom("sharing"));
     config.set("scheduler.max-threads", 2U);
-    on_passing_thread([this] { system.emplace(config); });
+    if (variable("STORAGE") == "static, with its actor system made by main")
+      system.emplace(config);
+    else
+      on_passing_thread([this] { system.emplace(config); });
   }
 
   caf::actor_system_config config;
