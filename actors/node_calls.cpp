@@ -1,6 +1,8 @@
 #include "actors/node_calls.hpp"
 
 #include "actors/link/tickets.hpp"
+#include "actors/loop/calling_thread.hpp"
+#include "actors/members/remedies.hpp"
 #include "actors/peer/handover_wait.hpp"
 #include "messages/library_names.hpp"
 
@@ -11,9 +13,16 @@
 
 namespace troupe {
 
+peer_state for_embedder(peer_state state) {
+  if (state.waits_for.empty())
+    state.waits_for = why_not_joined(state.id, state.members);
+  state.waits_for = with_library_names(std::move(state.waits_for));
+  return state;
+}
+
 peer_id await_leader(const peer_actor& peer, duration timeout, peer_id other_than) {
   const auto began = std::chrono::steady_clock::now();
-  const caf::scoped_actor self{peer.home_system()};
+  const blocking_caller self{peer.home_system()};
   self->monitor(peer);
   self->send(peer, subscribe_to_leadership{caf::actor_cast<leadership_actor>(self)});
   peer_id leader;
@@ -33,7 +42,7 @@ namespace {
 
 /// Like `await_leader`, for the client deadline, or longer on slow disks.
 peer_id await_successor(const peer_actor& peer, const node_config& config) {
-  const caf::scoped_actor self{peer.home_system()};
+  const blocking_caller self{peer.home_system()};
   const auto usual_end = std::chrono::steady_clock::now() + config.options.client_deadline;
   handover_wait wait{config.options.times.election_timeout_min};
   peer_id next;
@@ -50,7 +59,7 @@ peer_id await_successor(const peer_actor& peer, const node_config& config) {
 } // namespace
 
 change_result transfer_leadership(const peer_actor& peer, const node_config& config, peer_id to) {
-  const caf::scoped_actor self{peer.home_system()};
+  const blocking_caller self{peer.home_system()};
   std::string why_not = "the node has stopped";
   self->request(peer, caf::infinite, hand_over{to})
       .receive([&](std::string& words) { why_not = std::move(words); }, [](const caf::error&) {});
@@ -68,7 +77,7 @@ change_result change_members_at(const node_actor& node, const node_config& confi
   const auto prepared = prepare(change, config.insecure || config.tls == tls_mode::require);
   if (!prepared.wrong.empty())
     return {change_result::kind::not_done, with_library_names(prepared.wrong)};
-  const caf::scoped_actor self{node.home_system()};
+  const blocking_caller self{node.home_system()};
   change_result result{change_result::kind::unknown, "the node has stopped"};
   self->request(node, caf::infinite, prepared.request)
       .receive([&](const change_outcome& outcome) { result = prepared.result_of(outcome, config.cluster); },
