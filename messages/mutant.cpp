@@ -204,6 +204,7 @@ constexpr std::array rows{
     mutant_row{mutant::N23, "N23", "a limit fails one command of a transaction, and the others run", "-"},
     mutant_row{mutant::N24, "N24", "only the replica that replies runs the reads of a tried transaction", "-"},
     mutant_row{mutant::Q15, "Q15", "a read barrier does not wait for the service", "-"},
+    mutant_row{mutant::Q16, "Q16", "a read barrier joins a request that was sent before it came", "-"},
     mutant_row{mutant::U1, "U1", "a leader steps down over its slow disk though all are as slow", "-"},
     mutant_row{mutant::U2, "U2", "the election timer does not wait for the node's own vote", "-"},
     mutant_row{mutant::U3, "U3", "a vote that comes after the election timeout counts for nothing", "-"},

@@ -212,6 +212,7 @@ enum class mutant : std::uint8_t {
   N23,
   N24,
   Q15,
+  Q16,
   U1,
   U2,
   U3,

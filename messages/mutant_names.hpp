@@ -194,6 +194,7 @@
   each(N23, limit_splits_transaction) \
   each(N24, trial_skips_reads) \
   each(Q15, barrier_before_delivery) \
+  each(Q16, barrier_joins_earlier_request) \
   each(U1, leader_blames_own_disk) \
   each(U2, timer_ignores_vote_write) \
   each(U3, late_votes_dropped) \

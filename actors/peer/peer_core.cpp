@@ -169,7 +169,6 @@ void peer_core::handle(const ask_read_index& request) {
   handle(std::move(batch));
 }
 
-// Each barrier has a request of its own. A round that was under way before it came proves nothing for it.
 void peer_core::handle(barrier_asked asked) {
   handle(client_batch{.who = std::move(asked.who),
                       .what = operation::query,

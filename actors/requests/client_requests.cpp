@@ -233,10 +233,10 @@ void client_requests::keep(client_batch batch) {
     batch.who.deadline = std::min(batch.who.deadline, led_until_ + options_.client_deadline);
   if (!keeps_ || batch.who.deadline <= peer_.now)
     return refuse(batch.who, refusal::no_leader);
-  if (!kept_.empty() && kept_bytes_ + batch.bytes() > options_.limits.forwarded_bytes)
+  if (!kept_totals_.has_room(batch, options_.limits.forwarded_bytes))
     return refuse(batch.who, refusal::busy);
   look_later();
-  kept_bytes_ += kept_.emplace_back(std::move(batch)).bytes();
+  kept_totals_.add(kept_.emplace_back(std::move(batch)));
 }
 
 void client_requests::offer_kept() {
@@ -244,7 +244,7 @@ void client_requests::offer_kept() {
          && !awaits_earlier() && !is_delayed(kept_.front()) && !waits_for_time(kept_.front())) {
     auto batch = std::move(kept_.front());
     kept_.pop_front();
-    kept_bytes_ -= batch.bytes();
+    kept_totals_.remove(batch);
     offer(std::move(batch));
   }
 }
@@ -253,7 +253,7 @@ std::vector<client_batch> client_requests::end_delay(bool to_session) {
   std::vector<client_batch> commands;
   for (auto& each : std::exchange(kept_, {}))
     if (to_session && is_delayed(each))
-      kept_bytes_ -= commands.emplace_back(std::move(each)).bytes();
+      kept_totals_.remove(commands.emplace_back(std::move(each)));
     else
       kept_.push_back(std::move(each));
   delays_commands_ = false;
@@ -262,8 +262,7 @@ std::vector<client_batch> client_requests::end_delay(bool to_session) {
 }
 
 bool client_requests::holds_commands() const {
-  const auto is_command = [](const client_batch& each) { return each.what == operation::command; };
-  return std::ranges::any_of(kept_, is_command) || std::ranges::any_of(forwarded_, is_command);
+  return kept_totals_.of_commands + forwarded_.totals().of_commands > 0;
 }
 
 bool client_requests::waits_for_time(const client_batch& batch) {
@@ -284,7 +283,7 @@ void client_requests::tick() {
   std::erase_if(kept_, [&](const client_batch& each) {
     if (each.who.deadline > peer_.now)
       return false;
-    kept_bytes_ -= each.bytes();
+    kept_totals_.remove(each);
     refuse(each.who, refusal::no_leader);
     return true;
   });

@@ -108,7 +108,7 @@ private:
   bool keeps_for_first_leader_ = false;
   bool keeps_for_later_leaders_ = false;
   std::deque<client_batch> kept_; ///< They were certainly not carried out, and wait for a leader.
-  std::size_t kept_bytes_ = 0;
+  batch_totals kept_totals_;
   forwarded_batches forwarded_;
   std::uint64_t last_number_;
   leader_term led_by_;

@@ -20,13 +20,11 @@ std::optional<log_position> decode_read_index(std::string_view answer) {
 void client_requests::forward_to_leader(client_batch batch) {
   if (batch.bytes() > options_.limits.proposal_bytes)
     return refuse(batch.who, refusal::too_large);
-  if (!forwarded_.empty() && forwarded_.bytes() + batch.bytes() > options_.limits.forwarded_bytes)
+  if (!forwarded_.totals().has_room(batch, options_.limits.forwarded_bytes))
     return refuse(batch.who, refusal::busy);
   forwarded_batch next{std::move(batch), ++last_number_, {peer_.state.leader, peer_.state.term()}};
   // Reads that are under way together go one way: the leader's state may be ahead of this node's, or behind it.
-  const auto is_for_leader = [](const auto& each) { return each.reads_locally() && !each.is_read_here; };
-  next.is_read_here =
-      next.reads_locally() && peer_.now >= leader_reads_until_ && std::ranges::none_of(forwarded_, is_for_leader);
+  next.is_read_here = next.reads_locally() && peer_.now >= leader_reads_until_ && !forwarded_.has_reads_at_leader();
   if (next.is_read_here)
     next.index_asked_at = peer_.now;
   send(next);
@@ -73,21 +71,20 @@ void client_requests::take_answers(forward_reply& reply) {
   const auto why = static_cast<refusal>(reply.refused);
   if (batch == nullptr || batch->to.first != reply.about.from || batch->is_refused) {
     ++stale_replies_;
-  } else if (why == refusal::no_leader && keeps_ && batch->can_go_again()) {
+  } else if (why == refusal::no_leader && keeps_ && forwarded_.can_go_again(*batch)) {
     if (batch->to == led_by_) // It may take them yet, if it stays.
       retries_at_ = peer_.now + options_.times.heartbeat;
-    batch->is_refused = true;
+    forwarded_.note_refused(*batch);
   } else if (reply.refused != 0) {
     if (why == refusal::uncertain)
       refuse(forwarded_.take_refused_before(*batch), refusal::no_leader);
-    refuse(batch->who, why);
-    forwarded_.erase(*batch);
+    refuse(forwarded_.take(batch->number).who, why);
   } else if (batch->is_barrier) {
     if (const auto entry = decode_read_index(reply.answers))
       peer_.emit(answer_queries{entry->index, batch->who, {}, peer_.log_time(), true});
     else
       refuse(batch->who, refusal::not_ready);
-    forwarded_.erase(*batch);
+    forwarded_.take(batch->number);
   } else {
     refuse(forwarded_.take_refused_before(*batch), refusal::no_leader);
     const auto count = static_cast<std::uint32_t>(reply.ends.size());
@@ -98,15 +95,13 @@ void client_requests::take_answers(forward_reply& reply) {
 
 // In their order, so that no client sees time go back.
 void client_requests::answer_applied_reads() {
-  bool waits = false;
-  const auto is_ready = [&](const forwarded_batch& each) {
-    waits = waits
-        || (each.is_read_here
-            && (each.is_refused || !each.index || (*each.index > applied_ && !TROUPE_MUTANT(reads_before_apply))));
-    return each.is_read_here && !waits;
-  };
-  for (auto& each : forwarded_.take_if(is_ready))
-    peer_.emit(answer_queries{*each.index, std::move(each.who), std::move(each.block), peer_.log_time()});
+  while (const auto* next = forwarded_.first_read_here()) {
+    const auto index = next->index;
+    if (next->is_refused || !index || (*index > applied_ && !TROUPE_MUTANT(reads_before_apply)))
+      return;
+    auto ready = forwarded_.take(next->number);
+    peer_.emit(answer_queries{*index, std::move(ready.who), std::move(ready.block), peer_.log_time()});
+  }
 }
 
 // This node lags, a message is lost, or the leader is too old to name an index. Distance is none of these.
@@ -123,7 +118,7 @@ void client_requests::give_slow_reads_to_leader() {
   index_took_ = index_took_.value_or(duration::zero()); // A leader that never replies costs the long wait only once.
   leader_reads_until_ = peer_.now + options_.times.election_timeout_max;
   for (auto& each : forwarded_)
-    if (std::exchange(each.is_read_here, false) && !each.is_refused)
+    if (forwarded_.leave_to_leader(each) && !each.is_refused)
       send(each);
 }
 
@@ -143,8 +138,8 @@ void client_requests::lose_forwards(const std::function<bool(const forwarded_bat
   for (auto& each : forwarded_)
     if (each.what == operation::command && !each.is_refused && is_lost(each))
       last_uncertain = &each;
-    else if (keeps_ && each.can_go_again() && is_lost(each))
-      each.is_refused = true;
+    else if (keeps_ && forwarded_.can_go_again(each) && is_lost(each))
+      forwarded_.note_refused(each);
   if (last_uncertain != nullptr)
     refuse(forwarded_.take_refused_before(*last_uncertain), refusal::no_leader);
   const auto is_over = [&](const auto& each) {
@@ -158,13 +153,12 @@ void client_requests::lose_forwards(const std::function<bool(const forwarded_bat
 // What a leader has sent back goes in front of what came later.
 void client_requests::keep_refused() {
   for (auto earlier = forwarded_.take_refused(); !earlier.empty(); earlier.pop_back())
-    kept_bytes_ += kept_.emplace_front(std::move(earlier.back())).bytes();
+    kept_totals_.add(kept_.emplace_front(std::move(earlier.back())));
 }
 
-// An earlier batch may yet be sent back, and no later one may overtake it.
+// An earlier batch may yet be sent back, and no later one may overtake it. So all open batches have one leader.
 bool client_requests::awaits_earlier() const {
-  return keeps_
-      && std::ranges::any_of(forwarded_, [this](const auto& each) { return each.is_refused || each.to != led_by_; });
+  return keeps_ && !forwarded_.empty() && (forwarded_.has_refused() || forwarded_.begin()->to != led_by_);
 }
 
 } // namespace troupe

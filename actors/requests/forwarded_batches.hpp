@@ -5,7 +5,11 @@
 #include "messages/application.hpp"
 
 #include <algorithm>
+#include <array>
+#include <functional>
 #include <list>
+#include <map>
+#include <set>
 
 namespace troupe {
 
@@ -25,27 +29,43 @@ struct client_batch {
   }
 };
 
+/// A batch's record takes about 500 bytes besides its encoding. So each queue of batches bounds their number, too.
+inline constexpr std::size_t most_waiting_batches = std::size_t{1} << 17;
+
+/// The totals of a queue of batches.
+struct batch_totals {
+  std::size_t batches = 0;
+  std::size_t bytes = 0;
+  std::size_t of_commands = 0;
+  std::size_t of_local_reads = 0;
+
+  void add(const client_batch& batch) { change(batch, std::plus{}); }
+  void remove(const client_batch& batch) { change(batch, std::minus{}); }
+  /// A batch that is alone always fits.
+  [[nodiscard]] bool has_room(const client_batch& batch, std::size_t most_bytes) const {
+    return batches == 0 || (batches < most_waiting_batches && bytes + batch.bytes() <= most_bytes);
+  }
+
+private:
+  void change(const client_batch& batch, const auto& by) {
+    *this = {by(batches, 1U), by(bytes, batch.bytes()), by(of_commands, batch.what == operation::command),
+             by(of_local_reads, batch.reads_locally())};
+  }
+};
+
 using leader_term = std::pair<peer_id, term_number>;
 
-/// Answers come in order, in parts: `who.offset` counts them.
+/// Answers come in order, in parts: `who.offset` counts them. Only `forwarded_batches` changes its flags.
 struct forwarded_batch : client_batch {
   std::uint64_t number = 0;
   leader_term to = {};
-  bool is_refused = false; ///< Its leader leads no more, and has certainly not taken it.
-  /// A later query was answered. The next leader may know more than that answer did, and time would seem to go back.
-  bool is_overtaken = false;
+  bool is_refused = false;                    ///< Its leader leads no more, and has certainly not taken it.
   instant heard_until = instant::max();       ///< A former leader's answer is awaited no longer than this.
   std::optional<instant> index_asked_at = {}; ///< When the leader was asked for the read index.
   std::optional<log_index> index = {};        ///< The leader has named this one,
   instant index_came_at = {};                 ///< at this time.
   bool is_read_here = false;                  ///< This node answers the batch, once it has applied that index.
 
-  /// Returns whether one client may have operations in both batches. It never has a command and a query under way,
-  /// nor queries of two policies.
-  [[nodiscard]] bool is_ordered_with(const forwarded_batch& other) const {
-    return what == other.what && (what == operation::command || reads.what == other.reads.what);
-  }
-  [[nodiscard]] bool can_go_again() const { return who.offset == 0 && !is_overtaken; }
   [[nodiscard]] refusal when_lost() const {
     return what == operation::command ? refusal::uncertain : refusal::no_leader;
   }
@@ -53,58 +73,99 @@ struct forwarded_batch : client_batch {
 
 /// In the order of their numbers, which rise. A refused batch may go to the next leader, but not behind a later one
 /// that was taken: a client's operations take effect in their order.
+///
+/// A new batch, or a reply, never walks the other batches. Only a timer and a change of leader or link do.
 class forwarded_batches : private std::list<forwarded_batch> {
 public:
   using batches = std::list<forwarded_batch>;
   using batches::begin, batches::empty, batches::end;
 
-  void add(forwarded_batch batch) { bytes_ += emplace_back(std::move(batch)).bytes(); }
-  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  void add(forwarded_batch batch) {
+    const auto at = insert(end(), std::move(batch));
+    totals_.add(*at);
+    places_.emplace(at->number, at);
+    unrefused_.insert(at->number);
+    if (at->is_read_here)
+      read_here_.insert(at->number);
+  }
+
+  [[nodiscard]] const batch_totals& totals() const { return totals_; }
+  [[nodiscard]] bool has_refused() const { return unrefused_.size() < size(); }
+  /// Returns whether the leader answers a batch that its client would have had read locally.
+  [[nodiscard]] bool has_reads_at_leader() const { return totals_.of_local_reads > read_here_.size(); }
 
   /// The batch whose next part that is. Null: the reply is stale.
   [[nodiscard]] forwarded_batch* find(std::uint64_t number, std::uint32_t offset) {
-    const auto found = std::ranges::find(*this, number, &forwarded_batch::number);
-    return found != end() && found->who.offset == offset ? &*found : nullptr;
+    const auto found = places_.find(number);
+    return found != places_.end() && found->second->who.offset == offset ? &*found->second : nullptr;
+  }
+  /// Returns the oldest batch that this node answers, or null.
+  [[nodiscard]] forwarded_batch* first_read_here() {
+    return read_here_.empty() ? nullptr : &*places_.at(*read_here_.begin());
+  }
+
+  /// A query cannot, once a later one was answered. The next leader may know more, and time would seem to go back.
+  [[nodiscard]] bool can_go_again(const forwarded_batch& batch) const {
+    return batch.who.offset == 0 && batch.number >= lanes_.at(lane_of(batch)).last_answered_query;
+  }
+
+  void note_refused(forwarded_batch& batch) {
+    batch.is_refused = true;
+    unrefused_.erase(batch.number);
+    lanes_.at(lane_of(batch)).refused.insert(batch.number);
+  }
+
+  /// Returns whether this node was to answer the batch.
+  bool leave_to_leader(forwarded_batch& batch) {
+    read_here_.erase(batch.number);
+    return std::exchange(batch.is_read_here, false);
+  }
+
+  forwarded_batch take(std::uint64_t number) {
+    const auto at = places_.extract(number).mapped();
+    totals_.remove(*at);
+    for (auto* numbers : {&unrefused_, &read_here_, &lanes_.at(lane_of(*at)).refused})
+      numbers->erase(number);
+    auto taken = std::move(*at);
+    erase(at);
+    return taken;
   }
 
   /// Asks `is_meant` of each batch once, in order.
   batches take_if(const auto& is_meant) {
     batches taken;
     for (auto next = begin(); next != end();)
-      if (const auto at = next++; is_meant(*at)) {
-        bytes_ -= at->bytes();
-        taken.splice(taken.end(), *this, at);
-      }
+      if (const auto at = next++; is_meant(*at))
+        taken.push_back(take(at->number));
     return taken;
-  }
-
-  void erase(const forwarded_batch& batch) {
-    take_if([&](const auto& each) { return &each == &batch; });
   }
 
   /// So many more of its operations are answered. It goes with the last.
   void note_answered(forwarded_batch& batch, std::uint32_t count) {
-    for (auto before = begin(); batch.what == operation::query && &*before != &batch; ++before)
-      before->is_overtaken = before->is_overtaken || before->is_ordered_with(batch);
+    if (auto& last = lanes_.at(lane_of(batch)).last_answered_query; batch.what == operation::query)
+      last = std::max(last, batch.number);
     batch.who.offset += count;
     if (batch.who.offset >= batch.who.count)
-      erase(batch);
+      take(batch.number);
   }
 
   /// The refused batches, once nothing behind the first of them may have been taken.
   [[nodiscard]] batches take_refused() {
-    const auto is_refused = [](const forwarded_batch& each) { return each.is_refused; };
-    return std::all_of(std::find_if(begin(), end(), is_refused), end(), is_refused) ? take_if(is_refused) : batches{};
+    const auto must_wait = [this](const lane& each) {
+      return !each.refused.empty() && !unrefused_.empty() && *each.refused.begin() < *unrefused_.rbegin();
+    };
+    batches taken;
+    while (has_refused() && std::ranges::none_of(lanes_, must_wait))
+      taken.push_front(take(back().number));
+    return taken;
   }
 
   /// That batch was taken, or may have been. So earlier ones that were refused can go nowhere.
   [[nodiscard]] std::vector<awaiting> take_refused_before(const forwarded_batch& taken) {
-    const auto is_meant = [&](const auto& each) {
-      return each.is_refused && taken.number > each.number && each.is_ordered_with(taken);
-    };
+    const auto& refused = lanes_.at(lane_of(taken)).refused;
     std::vector<awaiting> all;
-    for (auto& each : take_if(is_meant))
-      all.push_back(std::move(each.who));
+    while (!refused.empty() && *refused.begin() < taken.number)
+      all.push_back(take(*refused.begin()).who);
     return all;
   }
 
@@ -115,7 +176,20 @@ public:
   }
 
 private:
-  std::size_t bytes_ = 0;
+  /// Batches whose order matters. A client never has a command and a query under way, nor queries of two policies.
+  struct lane {
+    std::set<std::uint64_t> refused;
+    std::uint64_t last_answered_query = 0;
+  };
+  [[nodiscard]] static std::size_t lane_of(const client_batch& batch) {
+    return batch.what == operation::command ? 0 : 1 + static_cast<std::size_t>(batch.reads.what);
+  }
+
+  batch_totals totals_;
+  std::map<std::uint64_t, iterator> places_;
+  std::set<std::uint64_t> unrefused_;
+  std::set<std::uint64_t> read_here_;
+  std::array<lane, 4> lanes_;
 };
 
 } // namespace troupe

@@ -39,7 +39,7 @@ void node_session::submit(client_batch batch, instant deadline) {
   if (batch.who.deadline <= peer_.now)
     return refuse(refusal::no_leader);
   const bool is_proposed_now = peer_.core.is_leader() && unsent_ == 0; // A leader has bounds of its own.
-  if (!is_proposed_now && !open_.empty() && open_bytes_ + batch.bytes() > options_.limits.forwarded_bytes)
+  if (!is_proposed_now && !batch_totals{open_.size(), open_bytes_}.has_room(batch, options_.limits.forwarded_bytes))
     return refuse(refusal::busy);
   if (open_.empty() && looks_at_ <= peer_.now)
     looks_at_ = peer_.now + options_.times.heartbeat;
@@ -60,8 +60,12 @@ void node_session::send() {
     return;
   // A copy behind a refused one meets a gap. Sending again before it has come back would chase it for ever.
   const auto first_unsent = [this] { return open_.end() - static_cast<std::ptrdiff_t>(unsent_); };
-  if (std::any_of(first_unsent(), open_.end(), [](const open_batch& each) { return each.is_sent; }))
-    return;
+  while (sent_end_ > first_unsent()->first) {
+    const auto last = std::prev(std::ranges::lower_bound(open_, sent_end_, {}, &open_batch::first));
+    if (last->is_sent)
+      return;
+    sent_end_ = last->first;
+  }
   while (unsent_ > 0 && !retry_.is_paused(peer_.now) && may_send(first_unsent()))
     if (const auto why = send_copy(*first_unsent()))
       handle_refusal(first_unsent(), *why);
@@ -95,6 +99,7 @@ std::optional<refusal> node_session::send_copy(open_batch& batch) {
   if (!std::exchange(batch.is_accepted, true))
     peer_.emit(client_reply{who});
   batch.is_sent = true;
+  sent_end_ = batch.end();
   --unsent_;
   return std::nullopt;
 }

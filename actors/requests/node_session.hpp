@@ -73,7 +73,8 @@ private:
   std::uint64_t next_number_ = 1;
   std::deque<open_batch> open_; ///< In the order of their numbers.
   std::size_t open_bytes_ = 0;
-  std::size_t unsent_ = 0; ///< How many of them have no copy under way.
+  std::size_t unsent_ = 0;     ///< How many of them have no copy under way.
+  std::uint64_t sent_end_ = 0; ///< None has one from this number on.
   leader_term leader_;
   log_index applied_;
   instant looks_at_{};

@@ -221,7 +221,7 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     result.violation = meant == mutant::C4 ? play_ended_sessions(seed) : play_unawaited_replica(seed);
     return result;
   }
-  if (meant == mutant::Q15) {
+  if (meant == mutant::Q15 || meant == mutant::Q16) {
     run_result result;
     result.violation = slow_counter::play_barriers(seed);
     return result;
@@ -278,7 +278,7 @@ bool share_runs(mutant one, mutant other) {
                       of >= mutant::H30 && of <= mutant::H34,
                       of == mutant::H35 || of == mutant::H36,
                       of == mutant::N24,
-                      of == mutant::Q15,
+                      of == mutant::Q15 || of == mutant::Q16,
                       of == mutant::H18,
                       of == mutant::C4 || of == mutant::H17 || of == mutant::R12 || of == mutant::H20 || of == mutant::T2 ? of
                                                                                                      : mutant::none};

@@ -130,7 +130,7 @@ TEST_CASE("Requests to a service are lost and overtaken as the network is told")
   CHECK(refused.get().error() == caf::sec::request_receiver_down);
 }
 
-TEST_CASE("Q15: behind a read barrier, a service has every command that was committed before it") {
+TEST_CASE("Q15, Q16: behind a read barrier, a service has every command that was committed before it") {
   for (std::uint64_t seed = 1; seed <= 10; ++seed)
     CHECK_MESSAGE(slow_counter::play_barriers(seed).value_or("").empty(), "seed ", seed);
 }
@@ -149,6 +149,45 @@ TEST_CASE("A read barrier writes nothing, and only a follower forwards it") {
   CHECK(cluster.count_sent<forward>() == 2);
   cluster.disconnect(leader);
   CHECK(read_at(leader) == -1);
+}
+
+TEST_CASE("A burst of 400,000 barriers shares one request, and those beyond `waiting_reads` are busy") {
+  constexpr std::size_t burst = 400'000;
+  std::map<std::optional<refusal>, std::size_t> replies;
+  std::size_t count = 0;
+  scripted_cluster cluster{[&](caf::actor_system& system, peer_id, const peer_handle& peer) {
+    return caf::actor_cast<service_actor>(system.spawn([&, peer](caf::event_based_actor* self) -> caf::behavior {
+      return {[self, peer](int barriers) {
+                for (int i = 0; i < barriers; ++i)
+                  self->send(controls_of(peer), read_barrier{});
+              },
+              [&](const barrier_reply& m) {
+                ++replies[m.refused];
+                ++count;
+              }};
+    }));
+  }};
+  cluster.advance(1s);
+  auto at = cluster.leader();
+  std::uint64_t forwards = 0;
+  std::optional<refusal> outcome;
+  SUBCASE("at the leader") {}
+  SUBCASE("at a follower") {
+    at = peer_id{at.value() % 3 + 1};
+    forwards = 1;
+  }
+  SUBCASE("without a leader") {
+    cluster.disconnect(at);
+    cluster.advance(3s);
+    outcome = refusal::no_leader;
+  }
+  static_cast<void>(cluster.ask<void>(at, static_cast<int>(burst)));
+  REQUIRE(cluster.run_until([&] { return count == burst; }, 6s));
+  CHECK(cluster.count_sent<forward>() == forwards);
+  CHECK(replies[outcome] == bounds{}.waiting_reads);
+  CHECK(replies[refusal::busy] == burst - bounds{}.waiting_reads);
+  static_cast<void>(cluster.ask<void>(at, 1)); // Their places are free again.
+  CHECK(cluster.run_until([&] { return replies[outcome] > bounds{}.waiting_reads; }, 6s));
 }
 
 TEST_CASE("A listener receives the present leadership, and each change once") {
