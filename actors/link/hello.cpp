@@ -24,6 +24,13 @@ std::string remedy_for_disk(const link_identity& me, const hello& theirs) {
   return lost_disk_remedy(theirs.from, is_replaceable(theirs.from, me.members.ids().incoming));
 }
 
+/// The refused directory may be the real one. A replacement would then keep the clone's data.
+std::string remedy_for_copy(const link_identity& me, const hello& theirs) {
+  return remedy_for_disk(me, theirs)
+      + ". But if a clone has taken its place, keep this directory: stop all nodes, and run troupe recover on the real "
+        "ones that never linked to a clone";
+}
+
 refusal_notice changed_disk(const link_identity& me, const hello& theirs, const uuid& remembered) {
   return {
       link_refusal::changed_disk,
@@ -40,7 +47,7 @@ refusal_notice old_disk(const link_identity& me, const hello& theirs, std::uint6
               + " has seen it in its " + std::to_string(seen)
               + ". already: its data directory is an older copy, so it has forgotten votes and entries it has promised"
                 " and could vote twice in one term; put back the newest one. "
-              + remedy_for_disk(me, theirs)
+              + remedy_for_copy(me, theirs)
               + ". (If it said this before its last start, and is heard late, nothing is wrong.)"};
 }
 
@@ -50,7 +57,7 @@ refusal_notice another_copy(const link_identity& me, const hello& theirs) {
           node(theirs.from) + " was started on another copy of its data directory, which " + node(me.self)
               + " has met: this one lacks what the other has promised since they were one, and could vote twice in one"
                 " term. Only the one that its peers know may go on: put it back, and do not start any other. "
-              + remedy_for_disk(me, theirs)};
+              + remedy_for_copy(me, theirs)};
 }
 
 refusal_notice copied_disk(const hello& theirs, peer_id owner) {

@@ -4,12 +4,9 @@ namespace troupe {
 
 void identity_checks::handle(const hello_heard& heard) {
   const auto& words = heard.words;
-  // Clones may have changed their members. A node that has moved is believed once its former start is gone.
-  const auto recorded = known_.find(words.from);
-  const bool is_clone =
-      heard.is_linked && recorded != known_.end() && recorded->second && words.boot > recorded->second->boot;
-  if (!is_clone && brings_newer_members(*me_, words))
-    handle(words.members);
+  if (brings_newer_members(*me_, words) && !follow_members_of(heard))
+    return out_.verdicts.push_back(
+        {heard, refusal_notice{link_refusal::unconfirmed, "its members are not confirmed yet"}});
   auto notice = heard.is_inbound ? judge_caller(*me_, known_, words) : judge(*me_, known_, words);
   if (const auto place = known_.find(words.from); place != known_.end()) {
     auto& known = place->second;
@@ -23,6 +20,26 @@ void identity_checks::handle(const hello_heard& heard) {
     out_.verdicts.push_back({heard, std::move(notice)});
   else
     waiting_[words.from][heard.is_inbound] = heard;
+}
+
+// Clones may have moved their members, and this node would then find them at the new addresses. So it believes an
+// unconfirmed caller only once it has lost its cluster. Until then, real changes reach it through its log or its dials.
+// For example, all others have moved while this node was down. Then only their calls can name the new addresses.
+bool identity_checks::follow_members_of(const hello_heard& heard) {
+  const auto& words = heard.words;
+  std::vector<peer_id> moved;
+  for (const auto& [id, one] : me_->members.members)
+    if (words.members.has(id, one.disk) && words.members.find(id)->address != one.address)
+      moved.push_back(id);
+  const auto before = known_.contains(words.from) ? known_.at(words.from) : std::nullopt;
+  const bool is_member = before && before->disk == words.disk;
+  if (heard.is_inbound && (is_member ? met(before, words) != *before : !moved.empty())) {
+    if (heard.is_in_contact || (is_member && words.boot <= before->boot))
+      return false;
+    out_.moved_by_caller = std::move(moved);
+  }
+  handle(words.members);
+  return true;
 }
 
 // Hellos that have waited are judged again: the member may have restarted meanwhile.

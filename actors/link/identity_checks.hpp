@@ -17,7 +17,9 @@ public:
     hello words;
     bool is_inbound = false;
     std::uint64_t link = 0; ///< The inbound connection, or the dialer's attempt.
-    bool is_linked = false; ///< The recorded start of that member has an open connection to this node.
+    /// This node has not lost its cluster: it has a leader, may soon have one, or that member's recorded start is
+    /// linked.
+    bool is_in_contact = false;
   };
   /// As output it is to be made durable. As event it is durable.
   struct record {
@@ -30,6 +32,7 @@ public:
   /// To be carried out in this order.
   struct output {
     std::optional<membership> former_members; ///< A newer configuration has replaced this one.
+    std::vector<peer_id> moved_by_caller;     ///< Only an unconfirmed caller has named their new addresses.
     std::vector<record> records;
     bool is_first_meeting = false;
     std::vector<verdict> verdicts;
@@ -48,6 +51,7 @@ public:
 
 private:
   void handle(const hello_heard& heard);
+  [[nodiscard]] bool follow_members_of(const hello_heard& heard);
   void handle(const record& durable);
   void handle(const membership& committed);
   [[nodiscard]] bool is_recorded(peer_id peer) const;

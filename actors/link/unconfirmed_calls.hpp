@@ -4,6 +4,7 @@
 
 #include "troupe/types.hpp"
 
+#include <algorithm>
 #include <map>
 
 namespace troupe {
@@ -11,14 +12,16 @@ namespace troupe {
 /// Every restart is unconfirmed for a round trip. Only a clone, or a node that cannot be reached, stays so.
 class unconfirmed_calls {
 public:
-  /// A refused node calls again within `retry_most`.
-  explicit unconfirmed_calls(duration retry_most) : lasts_after_{2 * retry_most}, ends_after_{3 * retry_most} {}
+  /// A refused node calls again within `retry_most`. A longer pause is its wait for its disk, and counts only that
+  /// much.
+  explicit unconfirmed_calls(duration retry_most) : retry_most_{retry_most} {}
 
   /// Returns whether the calls in the name of `peer` have lasted.
   [[nodiscard]] bool note(peer_id peer, instant now) {
-    auto& calls = calls_.try_emplace(peer, series{now, now}).first->second;
-    calls = {now - calls.last > ends_after_ ? now : calls.first, now};
-    return now - calls.first >= lasts_after_;
+    auto& calls = calls_.try_emplace(peer, series{{}, now}).first->second;
+    const auto pause = now - calls.last;
+    calls = {pause > ends_after_ ? duration{} : calls.lasted + std::min(pause, retry_most_), now};
+    return calls.lasted >= lasts_after_;
   }
 
   /// A new start of `peer` was found.
@@ -28,19 +31,20 @@ public:
   [[nodiscard]] std::map<peer_id, duration> lasting(instant now) const {
     std::map<peer_id, duration> all;
     for (const auto& [peer, calls] : calls_)
-      if (calls.last - calls.first >= lasts_after_ && now - calls.last <= ends_after_)
+      if (calls.lasted >= lasts_after_ && now - calls.last <= ends_after_)
         all[peer] = now - calls.last;
     return all;
   }
 
 private:
   struct series {
-    instant first;
+    duration lasted;
     instant last;
   };
 
-  duration lasts_after_;
-  duration ends_after_;
+  duration retry_most_;
+  duration lasts_after_ = 2 * retry_most_;
+  duration ends_after_ = 3 * retry_most_;
   std::map<peer_id, series> calls_;
 };
 

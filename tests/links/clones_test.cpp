@@ -1,3 +1,5 @@
+#include "actors/link/identity_checks.hpp"
+#include "actors/link/unconfirmed_calls.hpp"
 #include "tests/links/host.hpp"
 #include "tests/links/raw_end.hpp"
 
@@ -41,6 +43,14 @@ link_refusal call_as(host& to, const link_identity& me) {
   end.say(encode(heartbeat(me.self.value(), to.options.me.self.value(), 666)));
   end.say(link_frame::closing, encode_closing({}));
   return end.hear_closing().reason;
+}
+
+/// Returns the node with members 1 and 2, whose version rises with each move of node 2.
+link_identity with_members(link_identity me, std::uint64_t version, const endpoint& second) {
+  me.members.version = version;
+  me.members.members[peer_id{1}] = {.disk = disk(1), .address = "127.0.0.1:1", .votes = true};
+  me.members.members[peer_id{2}] = {.disk = disk(2), .address = to_string(second), .votes = true};
+  return me;
 }
 
 } // namespace
@@ -132,4 +142,97 @@ TEST_CASE("a start that cannot be reached is not received, and counts as a link 
     caf::anon_send(one.door.acceptor, watch_health{caf::actor_cast<health_listener>(one.listener)});
   }
   CHECK_FALSE(comes<peer_identified>(one.listener, 0ms));
+}
+
+TEST_CASE("a node that waits for its disk does not call a start that it cannot answer yet") {
+  raw_door there;
+  host one{options_of(1), false};
+  one.open({{peer_id{2}, {"127.0.0.1", there.port()}}}, {{peer_id{2}, record_of(2, 1)}});
+  auto first = there.welcome(start_of(2, 2));
+  first.say(link_frame::closing, encode_closing({link_refusal::unconfirmed, {}}));
+  auto met = await<peer_identified>(one.listener).met;
+  CHECK_FALSE(there.is_dialed_within(5 * one.options.retry_most));
+  SUBCASE("the record becomes durable") {}
+  SUBCASE("the other node restarts meanwhile") {
+    CHECK(call_as(one, start_of(2, 3)) == link_refusal::unconfirmed);
+    const auto second = there.welcome(start_of(2, 3));
+    met = await<peer_identified>(one.listener).met;
+    CHECK(met == record_of(2, 3));
+  }
+  caf::anon_send(one.door.acceptor, peer_noted{peer_id{2}, met});
+  const auto last = there.welcome(start_of(2, met.boot));
+  one.await_up(2);
+}
+
+TEST_CASE("a node that waits for its disk dials the member's next disk") {
+  raw_door there;
+  const endpoint second{"127.0.0.1", there.port()};
+  auto options = options_of(1);
+  options.me = with_members(options.me, 1, second);
+  host one{options, false};
+  one.open({{peer_id{2}, second}}, {{peer_id{2}, record_of(2, 1)}});
+  static_cast<void>(there.welcome(start_of(2, 2)));
+  await<peer_identified>(one.listener);
+  auto replaced = with_members(options.me, 2, second).members;
+  replaced.members.at(peer_id{2}).disk = disk(22);
+  caf::anon_send(one.dialers.at(peer_id{2}), members_committed{replaced});
+  CHECK(there.is_dialed_within(patience));
+}
+
+TEST_CASE("a pause for a slow disk is no sign of a clone, and calls that go on are") {
+  unconfirmed_calls calls{1s};
+  const instant begin{1h};
+  CHECK_FALSE(calls.note(peer_id{2}, begin));
+  CHECK_FALSE(calls.note(peer_id{2}, begin + 2400ms));
+  CHECK(calls.lasting(begin + 2400ms).empty());
+  CHECK(calls.note(peer_id{2}, begin + 3400ms));
+  CHECK(calls.lasting(begin + 3400ms).contains(peer_id{2}));
+}
+
+TEST_CASE("a move that only an unconfirmed caller names is believed once the cluster is lost") {
+  auto me = with_members(start_of(1, 1), 1, {"127.0.0.1", 2});
+  identity_checks checks{me, {{peer_id{2}, record_of(2, 5)}}};
+  const auto believes = [&](const link_identity& caller, bool is_inbound, bool is_in_contact) {
+    const auto words = introduce(with_members(caller, 2, {"127.0.0.1", 12}), peer_id{1});
+    const auto out = checks.step(identity_checks::hello_heard{words, is_inbound, 1, is_in_contact});
+    if (!out.former_members)
+      CHECK(out.verdicts.at(0).refusal.value().reason == link_refusal::unconfirmed);
+    CHECK(out.moved_by_caller.size() == (out.former_members && !is_in_contact ? 1U : 0U));
+    return me.members.version == 2;
+  };
+  auto refused_clone = start_of(2, 5);
+  refused_clone.start_ids.front() = 999;
+  CHECK_FALSE(believes(start_of(2, 6), true, true));
+  CHECK_FALSE(believes(start_of(3, 1), true, true)); // The clones have added it.
+  CHECK_FALSE(believes(refused_clone, true, false));
+  SUBCASE("the cluster is lost") {
+    CHECK(believes(start_of(2, 6), true, false));
+  }
+  SUBCASE("the recorded start names it") {
+    CHECK(believes(start_of(2, 5), true, true));
+  }
+  SUBCASE("a start names it that was found at the member's address") {
+    CHECK(believes(start_of(2, 6), false, true));
+  }
+}
+
+TEST_CASE("a node does not dial a clone's new address while it has a leader, or has just lost one") {
+  raw_door elsewhere;
+  const auto second = free_address();
+  auto options = options_of(1);
+  options.me = with_members(options.me, 1, second);
+  host one{options};
+  one.open({{peer_id{2}, second}}, {{peer_id{2}, record_of(2, 5)}});
+  const auto clone = with_members(start_of(2, 6), 2, {"127.0.0.1", elsewhere.port()});
+  for (const auto leader : {peer_id{2}, nobody}) {
+    peer_news news;
+    news.leadership.leader = leader;
+    caf::anon_send(one.door.acceptor, news);
+    caf::anon_send(one.door.acceptor, watch_health{caf::actor_cast<health_listener>(one.listener)});
+    await<inbound_links>(one.listener); // The acceptor has the news.
+    for (int call = 0; call < 3; ++call) {
+      CHECK(call_as(one, clone) == link_refusal::unconfirmed);
+      CHECK_FALSE(elsewhere.is_dialed_within(options.retry_most));
+    }
+  }
 }

@@ -142,6 +142,11 @@ public:
 
   [[nodiscard]] std::uint16_t port() const { return door_.port; }
 
+  [[nodiscard]] bool is_dialed_within(duration wait) const {
+    pollfd fd{socket(), POLLIN, 0};
+    return ::poll(&fd, 1, static_cast<int>(wait / std::chrono::milliseconds{1})) == 1;
+  }
+
   /// The next connection; fails if none comes.
   raw_end accept() {
     pollfd fd{socket(), POLLIN, 0};
