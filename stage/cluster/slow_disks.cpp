@@ -27,7 +27,7 @@ public:
     ask_for(4 * longest_write);
     demand_same_leader("under load");
     compact_while_idle();
-    if (nodes_.size() > 1)
+    for (int round = 0; round < 3 && nodes_.size() > 1; ++round)
       transfer();
     if (nodes_.size() > world_.nodes() / 2 + 1)
       strike(fault_kind::kill, "while a follower restarts");
