@@ -54,6 +54,8 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::U3, 37},  known_seed{mutant::U7, 10},      known_seed{mutant::U8, 3},
     known_seed{mutant::U9, 3},   known_seed{mutant::U10, 4},      known_seed{mutant::U11, 2},
     known_seed{mutant::R4, 7},   known_seed{mutant::H8, 2},       known_seed{mutant::H20, 8},
+    known_seed{mutant::U30, 6},  known_seed{mutant::U31, 6},      known_seed{mutant::U32, 11},
+    known_seed{mutant::U33, 11},
 };
 
 } // namespace troupe
