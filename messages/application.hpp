@@ -57,6 +57,12 @@ struct applied {
   duration hashing_took{};                     ///< The part of `took` that `state_machine::state_hash` took.
 };
 
+/// The applier has finished some work that no `applied` reports.
+struct applier_progress {
+  bool has_applied = false;   ///< Entries were part of that work.
+  bool answers_probe = false; ///< It has reached the `applier_probe`.
+};
+
 /// An actor, as a core holds it. Only actors look inside (actors/answering.hpp).
 using actor_address = std::shared_ptr<const struct actor_mailbox>;
 
@@ -70,6 +76,7 @@ struct awaiting {
   log_index first = {};     ///< Commands only: the run's place in the log,
   term_number term = {};    ///< and the term it was accepted in.
   instant deadline{};       ///< A command that is not committed by then is uncertain, and a query is refused.
+  duration overtime{};      ///< The part of a command's wait that the progress of others has added to `deadline`.
 
   [[nodiscard]] bool is_forwarded() const { return about.to != nobody; }
 };
@@ -149,7 +156,11 @@ struct entries_evaluated {
   bool is_early = false;
 };
 
-using applier_request = std::variant<apply_entries, answer_queries, load_snapshot, take_state_view, evaluate_entries>;
+/// Empty work, which queues behind all other work. Answered by `applier_progress`.
+struct applier_probe {};
+
+using applier_request =
+    std::variant<apply_entries, answer_queries, load_snapshot, take_state_view, evaluate_entries, applier_probe>;
 
 /// An applier's timers: its next turn has come, or a query or the tip has waited long.
 struct apply_due {};
@@ -157,5 +168,7 @@ struct apply_due {};
 /// The disk worker has freed the view of an abandoned snapshot.
 struct view_released {};
 struct held_due {};
+/// The applier looks again whether its service is busy.
+struct service_look_due {};
 
 } // namespace troupe

@@ -220,6 +220,15 @@ constexpr std::array rows{
     mutant_row{mutant::U9, "U9", "a leader refills a rolled-back follower before the other voters confirm it", "-"},
     mutant_row{mutant::U10, "U10", "a hello from another address records a newer start", "-"},
     mutant_row{mutant::U11, "U11", "an operation of the library waits for a hanging applier for ever", "-"},
+    mutant_row{mutant::U12, "U12", "a hang is noticed only while an entry waits", "-"},
+    mutant_row{mutant::U13, "U13", "a probe ends at the applier, though the service hangs", "-"},
+    mutant_row{mutant::U14, "U14", "an idle service gets probes", "-"},
+    mutant_row{mutant::U15, "U15", "a transfer begins without a trial of the successor", "-"},
+    mutant_row{mutant::U16, "U16", "a removal takes away the last voter that can serve", "-"},
+    mutant_row{mutant::U17, "U17", "a removal waits though the leaving voter hangs, too", "-"},
+    mutant_row{mutant::U18, "U18", "a committed command is overdue though commands finish", "-"},
+    mutant_row{mutant::U19, "U19", "one call gets as many costly commands as cheap ones", "-"},
+    mutant_row{mutant::U20, "U20", "reads behind a hung applier count against no limit", "-"},
 };
 
 } // namespace

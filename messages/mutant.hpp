@@ -228,6 +228,15 @@ enum class mutant : std::uint8_t {
   U9,
   U10,
   U11,
+  U12,
+  U13,
+  U14,
+  U15,
+  U16,
+  U17,
+  U18,
+  U19,
+  U20,
 };
 
 /// The one that is awake. It changes only while no node exists.

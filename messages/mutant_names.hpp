@@ -210,6 +210,15 @@
   each(U9, rollback_refilled_at_once) \
   each(U10, clone_is_believed) \
   each(U11, operation_outlives_deadline) \
+  each(U12, hang_needs_entry) \
+  each(U13, probe_skips_service) \
+  each(U14, probe_wakes_service) \
+  each(U15, successor_untried) \
+  each(U16, removal_untried) \
+  each(U17, hung_voter_stays) \
+  each(U18, deadline_ignores_progress) \
+  each(U19, calls_ignore_cost) \
+  each(U20, reads_pile_up) \
   each(W1, switches_version_early) \
   each(W2, snapshot_omits_version) \
   each(W3, message_before_version) \

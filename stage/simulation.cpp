@@ -154,7 +154,9 @@ void add_lasting_condition(std::uint64_t seed, const simulation_options& options
     kinds.insert(kinds.end(), options.faults.contains(needed) ? weight : 0, what);
   };
   offer(lasting_kind::slow_syncs, fault_kind::slow_disk, has_usual_limits ? 6 : 0);
+  offer(lasting_kind::costly_commands, fault_kind::slow_apply, has_usual_limits ? 3 : 0);
   if (!knobs.shards) {
+    offer(lasting_kind::hung_query, fault_kind::slow_apply, knobs.nodes > 1 ? 3 : 0);
     offer(lasting_kind::frozen_applier, fault_kind::slow_apply, 2);
     offer(lasting_kind::freezing_appliers, fault_kind::slow_apply, 1);
     offer(lasting_kind::thin_link, fault_kind::way, has_usual_limits && knobs.nodes > 2 ? 4 : 0);

@@ -10,6 +10,10 @@
 
 namespace troupe {
 
+/// Returns whether an event-based actor runs a handler, or has a message to handle. Any thread may ask.
+/// False for one that awaits a reply, and for any other kind of actor.
+[[nodiscard]] bool is_busy(const service_actor& service);
+
 /// Runs `parts.machine`, or feeds `parts.service` and ends with that. States are built by way of `persister`.
 [[nodiscard]] applier_actor spawn_applier(caf::actor_system& system, const peer_parts& parts,
                                           persister_actor persister, versioned_level supported,

@@ -18,6 +18,8 @@ namespace troupe {
 
 namespace {
 
+constexpr auto time_slice = std::chrono::milliseconds{5};
+
 answer_list answer_with(log_index index) {
   answer_list one;
   wire_writer{one.bytes}.put(index.value());
@@ -72,8 +74,8 @@ void applier_core::handle(work_on) try {
   drops_.advance(*machine_);
   const bool only_frees =
       work_.empty() || (drops_.is_freeing() && std::holds_alternative<load_snapshot>(work_.front()));
-  waits_ = waits_for_time_slice_ = out_.yields = only_frees || now_ - time_slice_.began >= std::chrono::milliseconds{5}
-      || time_slice_.answer_bytes >= std::size_t{4} << 20;
+  waits_ = waits_for_time_slice_ = out_.yields =
+      only_frees || now_ - time_slice_.began >= time_slice || time_slice_.answer_bytes >= std::size_t{4} << 20;
   if (!waits_)
     std::visit([this](auto& next) { advance(next); }, work_.front());
 } catch (const std::exception& failure) {
@@ -83,6 +85,10 @@ void applier_core::handle(work_on) try {
 }
 
 void applier_core::note_end(applier_output& out, instant now) {
+  if (sizes_ && !service_ && called_with_ > 0)
+    (was_applying_ ? sizes_->commands : sizes_->queries).note_call(std::exchange(called_with_, 0), now_, now);
+  unreported_work_ += now - now_;
+  progress_.has_applied = progress_.has_applied || (was_applying_ && !service_);
   if (std::exchange(was_applying_, false))
     applying_ += now - now_;
   if (std::exchange(was_hashing_, false))
@@ -91,7 +97,23 @@ void applier_core::note_end(applier_output& out, instant now) {
     if (auto* report = std::get_if<applied>(&each)) {
       report->took = std::exchange(applying_, {});
       report->hashing_took = std::exchange(hashing_, {});
+      unreported_work_ = {};
+      progress_ = {};
     }
+  if (sizes_ && unreported_work_ >= time_slice) {
+    unreported_work_ = {};
+    out.to_peer.emplace_back(std::exchange(progress_, {}));
+  }
+}
+
+std::size_t applier_core::size_of_call(call_size call_sizes::*kind) {
+  return sizes_ && !TROUPE_MUTANT(calls_ignore_cost) ? ((*sizes_).*kind).next(now_) : SIZE_MAX;
+}
+
+void applier_core::advance(applier_probe) {
+  out_.probes_service = service_ != nullptr;
+  out_.to_peer.emplace_back(applier_progress{.answers_probe = true});
+  work_.pop_front();
 }
 
 void applier_core::fail(std::string why) {
@@ -128,10 +150,16 @@ void applier_core::advance(entries& batch) {
   if (!batch.is_done()) {
     const auto place = batch.take_place();
     place ? execute(*place) : apply_commands(batch);
+  } else { // A leader judges others by such empty entries. But its own work waits for the one that opens its term.
+    const bool is_alone = batch.last() == batch.batches().front().first();
+    const auto term_before = is_alone ? applied_term_ : batch.batch_of(batch.last().before()).term();
+    out_.probes_service = service_ && term_before == batch.batches().back().term();
   }
   if (batch.is_done() && !hash_entry_ && out_.failure.empty()) {
     pass_time(batch);
     finish_front();
+  } else if (service_ && service_->gathered.size() >= size_of_call(&call_sizes::commands)) {
+    deliver_gathered();
   }
 }
 
@@ -169,6 +197,8 @@ void applier_core::apply_commands(entries& batch) {
   const bool runs = next.what == verdict::next || next.what == verdict::unnumbered;
   const bool is_own = next.what == verdict::next && next.id == own_.id && next.first + next.count > own_.first;
   std::size_t most = next.count;
+  if (const auto size = size_of_call(&call_sizes::commands); runs)
+    most = std::min(most, size - std::min(size - 1, service_ ? service_->gathered.size() : 0));
   if (agenda_ != nullptr && !TROUPE_MUTANT(command_overtakes_timer))
     most = std::min<std::size_t>(most, timed_.next() - batch.next_index());
   std::string whole;
@@ -193,6 +223,7 @@ void applier_core::apply_commands(entries& batch) {
   auto portion = runs ? batch.advance(*machine_, level_, most, is_own) : batch.skip(most);
   note_allocated(allocated.unreported_bytes());
   sessions_.pass(next, portion.commands);
+  called_with_ = runs ? portion.commands : 0;
   if (is_own) {
     time_slice_.answer_bytes += portion.answers.size_bytes();
     out_.to_peer.emplace_back(session_answers{next.first, std::move(portion.answers)});
@@ -292,15 +323,27 @@ void applier_core::set_time_back(const entry_view& entry) {
 
 void applier_core::handle(service_done) {
   handled_ = delivered_;
-  finish_front();
+  const auto* batch = std::get_if<entries>(&work_.front());
+  if (sizes_ && batch != nullptr)
+    sizes_->commands.note_call(called_with_, delivered_at_, now_);
+  if (batch == nullptr || (batch->is_done() && !hash_entry_))
+    return finish_front();
+  waits_ = false;
+  out_.to_peer.emplace_back(applier_progress{.has_applied = true});
+}
+
+void applier_core::deliver_gathered() {
+  waits_ = true;
+  delivered_ = std::visit([](const auto& last) { return last.index; }, service_->gathered.back());
+  delivered_at_ = now_;
+  called_with_ = service_->gathered.size();
+  out_.to_service.swap(service_->gathered);
 }
 
 void applier_core::finish_front() {
-  waits_ = service_ && !service_->gathered.empty();
-  if (waits_) {
-    delivered_ = std::visit([](const auto& last) { return last.index; }, service_->gathered.back());
-    return out_.to_service.swap(service_->gathered);
-  }
+  if (service_ && !service_->gathered.empty())
+    return deliver_gathered();
+  waits_ = false;
   const auto* batch = std::get_if<entries>(&work_.front());
   const auto at =
       batch != nullptr ? batch->batches().back().last_position() : std::get<load_snapshot>(work_.front()).what.at;
@@ -426,8 +469,9 @@ void applier_core::advance(answer_queries& request) {
 void applier_core::advance(queries& batch) {
   if (query_grace_ && now_ - *query_grace_ > batch.deadline())
     return abandon_front(refusal::not_ready);
-  auto portion =
-      batch.advance(TROUPE_MUTANT(reads_speculative_state) && speculative_ ? speculative_->fork() : *machine_);
+  auto& state = TROUPE_MUTANT(reads_speculative_state) && speculative_ ? speculative_->fork() : *machine_;
+  auto portion = batch.advance(state, service_ ? most_at_once : size_of_call(&call_sizes::queries));
+  called_with_ = portion.answers.count();
   if (!batch.thrown() || portion.answers.count() > 0)
     answer(std::move(portion));
   if (batch.thrown()) {
@@ -620,6 +664,8 @@ void applier_core::abandon_front(refusal for_queries) {
     out_.to_peer.emplace_back(entries_evaluated{});
   } else if (const auto* visit = std::get_if<visit_machines>(&work_.front())) {
     out_.visits.push_back(*visit);
+  } else if (std::holds_alternative<applier_probe>(work_.front())) {
+    out_.to_peer.emplace_back(applier_progress{.answers_probe = true});
   }
   work_.pop_front();
 }

@@ -2,6 +2,7 @@
 /// Applies committed entries and answers queries, in the order of their arrival.
 #pragma once
 
+#include "actors/applier/call_size.hpp"
 #include "actors/applier/checkpoints.hpp"
 #include "actors/applier/drop_pace.hpp"
 #include "actors/applier/effect_queue.hpp"
@@ -27,7 +28,10 @@ struct service_done {};
 
 struct applier_output {
   std::vector<client_reply> replies;
-  std::vector<std::variant<applied, state_view_taken, session_answers, evaluation_begun, entries_evaluated>> to_peer;
+  std::vector<
+      std::variant<applied, state_view_taken, session_answers, evaluation_begun, entries_evaluated, applier_progress>>
+      to_peer;
+  bool probes_service = false;            ///< `to_peer` is true only once the service is known not to hang.
   std::optional<build_state> build;       ///< The disk worker answers with `state_built`.
   std::shared_ptr<built_state> old_state; ///< To be freed elsewhere, because that takes time.
   std::vector<std::variant<applied_command, installed_snapshot>> to_service; ///< `service_done` is to follow.
@@ -75,12 +79,19 @@ public:
   /// Queries that are `grace` past their deadline are refused instead of executed. Nobody awaits them any more.
   void drop_overdue_queries(duration grace) { query_grace_ = grace; }
 
+  /// The applier reports progress within long work. It sizes its calls so that each takes about `goal`.
+  void report_progress(duration goal) { sizes_.emplace(call_sizes{call_size{goal}, call_size{goal}}); }
+
 private:
   class service_machine;
   using entries = entries_workload<awaiting>;
   using queries = query_workload<awaiting>;
   using work = std::variant<entries, queries, load_snapshot, take_state_view, evaluation_workload, answer_queries,
-                            visit_machines>;
+                            visit_machines, applier_probe>;
+  struct call_sizes {
+    call_size commands;
+    call_size queries;
+  };
 
   void handle(apply_entries request) {
     own_ = request.own;
@@ -91,6 +102,7 @@ private:
   void handle(take_state_view request);
   void handle(evaluate_entries request) { work_.emplace_back(evaluation_workload{std::move(request)}); }
   void handle(visit_machines request) { work_.emplace_back(std::move(request)); }
+  void handle(applier_probe probe) { work_.emplace_back(probe); }
   void handle(ask_effects request);
   void report_effects();
   void handle(state_built built);
@@ -117,6 +129,8 @@ private:
   void advance(take_state_view request);
   void advance(evaluation_workload& block);
   void advance(visit_machines& request);
+  void advance(applier_probe);
+  [[nodiscard]] std::size_t size_of_call(call_size call_sizes::*kind);
   void drop_old_fork();
   void wake_at(instant due);
   void answer(answered_portion<awaiting> portion, bool is_of_replica = false);
@@ -132,6 +146,7 @@ private:
   void set_time_back(const entry_view& entry);
   void compare_hashes(const entry_view& place);
   void fail(std::string why);
+  void deliver_gathered();
   void finish_front();
   void abandon_front(refusal for_queries);
   bool skip_to_newest_snapshot();
@@ -174,6 +189,11 @@ private:
   bool was_hashing_ = false;             ///< The last `work_on` has done that.
   duration hashing_{};                   ///< Spent on that since the last `applied`.
   std::optional<duration> query_grace_;
+  std::optional<call_sizes> sizes_;
+  std::size_t called_with_ = 0; ///< The operations of the last `work_on`, or the messages that the service is handling.
+  instant delivered_at_{};
+  duration unreported_work_{};
+  applier_progress progress_; ///< What that work has done.
   std::multimap<log_index, answer_queries> held_;
   bool is_held_timer_set_ = false;
   struct {

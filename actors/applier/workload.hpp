@@ -197,12 +197,12 @@ public:
 
   [[nodiscard]] instant deadline() const { return who_.deadline; }
 
-  /// Answers the next portion; must not be done.
-  [[nodiscard]] answered_portion<Who> advance(state_machine& machine) {
+  /// Answers the next portion, of at most `most` queries; must not be done.
+  [[nodiscard]] answered_portion<Who> advance(state_machine& machine, std::size_t most = most_at_once) {
     answered_portion<Who> portion;
     portion.who = &who_;
     portion.offset = who_.offset + answered_;
-    for (; !is_done() && !portion.answers.is_full() && portion.answers.count() < most_at_once; ++next_) {
+    for (; !is_done() && !portion.answers.is_full() && portion.answers.count() < std::min(most, most_at_once); ++next_) {
       const auto before = portion.answers.count();
       if (before % prefetched_queries == 0)
         announce_next(machine);

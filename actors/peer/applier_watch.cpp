@@ -12,6 +12,9 @@ namespace troupe {
 std::optional<raft_event::yield> applier_watch::tick(bool is_evaluating, duration late) {
   const bool has_progressed = std::exchange(applied_, peer_.state.applied) != peer_.state.applied;
   progressed_at_ = has_progressed || is_evaluating ? peer_.now : std::min(progressed_at_ + late, peer_.now);
+  if (peer_.now - progressed_at_ >= peer_.state.options.times.election_timeout_min && applied_ >= peer_.state.commit)
+    probes_.look();
+  peer_.is_hang_hidden = is_only_probe_overdue(timeout());
   warn_if_stalled();
   if (peer_.core.is_leader() && !is_evaluating && !TROUPE_MUTANT(stuck_leader_stays))
     return compare_with_followers();
@@ -19,13 +22,38 @@ std::optional<raft_event::yield> applier_watch::tick(bool is_evaluating, duratio
   return std::nullopt;
 }
 
+void applier_watch::handle(const applier_progress& report) {
+  progressed_at_ = peer_.now;
+  peer_.is_hang_hidden = false;
+  if (report.has_applied)
+    peer_.applied_at = peer_.now;
+  if (report.answers_probe)
+    probes_.note_answer();
+}
+
+duration applier_watch::stalled_for() const {
+  return std::min(std::max(peer_.state.backlog.waited(peer_.now), probes_.waited()), peer_.now - progressed_at_);
+}
+
+// Returns whether a leader is stuck though it has applied its whole log, and another node could take over.
+bool applier_watch::is_only_probe_overdue(duration limit) const {
+  const auto* leading = peer_.core.leadership();
+  return leading != nullptr && stalled_for() >= limit && applied_ == peer_.state.log.last_index()
+      && std::ranges::any_of(leading->followers(), [&](const auto& each) { return leading->could_lead(each.first); });
+}
+
+bool applier_watch::needs_no_op() const {
+  const auto& options = peer_.state.options;
+  return options.term_start_no_op && is_only_probe_overdue(options.times.election_timeout_min)
+      && peer_.core.leadership()->log().last_accepted() == applied_;
+}
+
 void applier_watch::warn_if_stalled() {
   const auto& state = peer_.state;
-  const auto stalled_for = std::min(state.backlog.waited(peer_.now), peer_.now - progressed_at_);
-  if (stalled_for < timeout() || peer_.core.is_stopped() || warnings_.times("stalled", peer_.now) == 0)
+  if (stalled_for() < timeout() || peer_.core.is_stopped() || warnings_.times("stalled", peer_.now) == 0)
     return;
   const bool is_loading = state.snapshot && applied_ < state.snapshot->at.index;
-  peer_.log(fact::weight::warn, "event=apply_stalled ms=", stalled_for / std::chrono::milliseconds{1},
+  peer_.log(fact::weight::warn, "event=apply_stalled ms=", stalled_for() / std::chrono::milliseconds{1},
             " applied=", applied_, " commit=", state.commit, " why=\"",
             is_loading ? "a snapshot is still loading" : "the state machine or service is busy, or hangs", "\"");
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/log_throttle.hpp"
+#include "actors/peer/applier_probes.hpp"
 #include "actors/peer/handover_backoff.hpp"
 #include "actors/peer/peer_context.hpp"
 
@@ -11,7 +12,8 @@
 
 namespace troupe {
 
-/// Any peer warns of an applier that makes no progress. A leader also hands over to a voter that would serve better.
+/// An applier is stuck if it has work, and has finished nothing for a while. Any peer warns of that.
+/// A leader also hands over to a voter that would serve better.
 class applier_watch {
 public:
   /// Both rules wait so many minimum election timeouts.
@@ -22,6 +24,11 @@ public:
   /// Returns the handover that is due, if any. Call it whenever the peer's timer fires, which is `late` this time.
   /// An applier that `is_evaluating` is exempt, because `evaluations` watches it.
   [[nodiscard]] std::optional<raft_event::yield> tick(bool is_evaluating, duration late);
+  /// Returns whether the leader is to append a no-op after `tick`. Followers that apply it show that they are better.
+  [[nodiscard]] bool needs_no_op() const;
+  void handle(const applier_progress& report);
+  /// Call it at the end of each step.
+  void admit_requests() { probes_.admit_requests(); }
 
 private:
   /// An index that a follower has applied and this leader has not, and when that was first seen.
@@ -30,13 +37,16 @@ private:
     instant since;
   };
 
+  [[nodiscard]] duration stalled_for() const;
+  [[nodiscard]] bool is_only_probe_overdue(duration limit) const;
   void warn_if_stalled();
   [[nodiscard]] std::optional<raft_event::yield> compare_with_followers();
   [[nodiscard]] duration timeout() const { return patience * peer_.state.options.times.election_timeout_min; }
 
   peer_context& peer_;
   log_index applied_;                 ///< As last seen.
-  instant progressed_at_ = peer_.now; ///< When `applied_` was first seen.
+  instant progressed_at_ = peer_.now; ///< When the applier was last seen to finish anything.
+  applier_probes probes_{peer_};
   log_throttle warnings_;
   std::map<peer_id, head_start> ahead_;
   handover_backoff handovers_; ///< It outlasts terms, because queries or a snapshot can slow each new leader.

@@ -2,6 +2,7 @@
 /// The leader takes commands and reads, and commits what a quorum has (paper §5.3, §5.4).
 #pragma once
 
+#include "actors/peer/apply_trials.hpp"
 #include "actors/peer/commit_pace.hpp"
 #include "actors/peer/leader_log.hpp"
 #include "actors/peer/quorum.hpp"
@@ -31,6 +32,7 @@ struct follower_progress {
 };
 
 /// Transfers of leadership are in leader_transfer.cpp, and changes of members in leader_members.cpp.
+/// The trials before them are in leader_trials.cpp.
 /// `leader_log` holds scripts back, and `time_keeper` sets clocks.
 class leader {
 public:
@@ -63,6 +65,8 @@ public:
   /// Begins a leadership transfer. Returns why it cannot, or an empty string.
   /// With `least_applied`, the successor must have applied that index.
   [[nodiscard]] std::string hand_over(peer_id wanted, std::optional<log_index> least_applied = {});
+  /// Returns why a transfer is hopeless, or an empty string.
+  [[nodiscard]] std::string why_not_hand_over(peer_id wanted) const;
   /// Writes the next configuration entry on the way to the request's goal, if it may.
   [[nodiscard]] change_step change_members(const change_request& request);
 
@@ -115,6 +119,16 @@ private:
   [[nodiscard]] peer_id successor(peer_id wanted, bool needs_all_entries = true) const;
   void advance_transfer();
 
+  struct trial_result {
+    log_index index = {};
+    bool has_passed = false; ///< One of the members has applied that index.
+    bool is_over = false;
+  };
+  [[nodiscard]] bool has_applied(peer_id id, log_index index) const;
+  [[nodiscard]] trial_result try_members(const change_request& request, const std::vector<peer_id>& members);
+  [[nodiscard]] change_step try_transfer(const change_request& request);
+  [[nodiscard]] std::string why_voter_stays(const change_request& request, const membership& next);
+
   void note_rollback(peer_id id);
   void refill_rolled_back();
 
@@ -141,6 +155,8 @@ private:
   log_index recent_commit_ = before_term_; ///< Taken anew each election timeout. A follower that has it has caught up.
   instant recent_commit_at_ = peer_.now;
   std::optional<transfer> transfer_;
+  apply_trials trials_{peer_.options.times.election_timeout_min};
+  log_index tried_;        ///< The entry of the last trial that was passed. A successor must have applied it.
   bool has_update_ = true; ///< This step sends the replicators an update.
   bool flushes_ = true;
 };

@@ -46,8 +46,10 @@ change_step leader::change_members(const change_request& request) {
   if (request.what == change_request::kind::transfer) {
     // The request may come again, and must not depose the successor.
     const bool is_done = request.id == nobody ? request.begun_with < peer_.term().value() : request.id == peer_.self;
-    const auto why = is_done ? "" : hand_over(request.id);
-    return {why.empty() ? kind::done : kind::refused, why};
+    const auto step = is_done ? change_step{kind::done} : try_transfer(request);
+    if (step.what == kind::refused)
+      peer_.warn("event=handover_refused why=\"", step.why, "\"");
+    return step;
   }
   if (const auto why = why_not_now(request); !why.empty())
     return {kind::later, why};
@@ -66,6 +68,8 @@ change_step leader::change_members(const change_request& request) {
     return {kind::later,
             "the voters would have no majority that is connected and has caught up; first bring back those that "
             "are away, or remove those that are lost for good"};
+  } else if (auto why = why_voter_stays(request, step.members); !why.empty()) {
+    return {kind::later, std::move(why)};
   }
   // The first entry only names the founders. Once it is committed, older programs are refused.
   if (present.version == 0)

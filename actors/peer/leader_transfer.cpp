@@ -29,7 +29,8 @@ peer_id leader::successor(peer_id wanted, bool needs_all_entries) const {
   auto best = nobody;
   for (const auto& [id, one] : followers_)
     if ((wanted == nobody || id == wanted) && could_lead(id)
-        && (!needs_all_entries || one.match == peer_.log.last_index()) && (best == nobody || rank(id) > rank(best))
+        && (!needs_all_entries || (one.match == peer_.log.last_index() && one.applied.value_or(tried_) >= tried_))
+        && (best == nobody || rank(id) > rank(best))
         && (wanted != nobody || !transfer_ || one.applied >= transfer_->least_applied))
       best = id;
   return best;
@@ -46,7 +47,7 @@ next_role leader::yield_if_full() {
   return {next_role::follower};
 }
 
-std::string leader::hand_over(peer_id wanted, std::optional<log_index> least_applied) {
+std::string leader::why_not_hand_over(peer_id wanted) const {
   if (wanted == peer_.self)
     return "this node leads already";
   if (wanted != nobody && !peer_.members().is_voter(wanted))
@@ -60,6 +61,12 @@ std::string leader::hand_over(peer_id wanted, std::optional<log_index> least_app
       && found->second.backlog.waited(peer_.now)
           > std::max(10 * peer_.options.times.election_timeout_min, 2 * peer_.backlog.waited(peer_.now)))
     return node_name(wanted) + " could not lead now: its state machine hangs, or is far behind";
+  return {};
+}
+
+std::string leader::hand_over(peer_id wanted, std::optional<log_index> least_applied) {
+  if (auto why = why_not_hand_over(wanted); !why.empty())
+    return why;
   if (!transfer_) { // A second request gets no more time, because clients wait.
     transfer_ = transfer{wanted, peer_.now + peer_.options.times.election_timeout_max, least_applied};
     peer_.info("event=handing_over");

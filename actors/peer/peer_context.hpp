@@ -6,6 +6,7 @@
 #include "actors/peer/level_agreement.hpp"
 #include "actors/peer/raft.hpp"
 #include "actors/peer/snapshot_orders.hpp"
+#include "actors/requests/overtime.hpp"
 #include "messages/application.hpp"
 #include "messages/timer_slack.hpp"
 
@@ -54,7 +55,6 @@ using peer_action =
 struct peer_output {
   std::vector<peer_action> actions; ///< The actor executes them in this order.
   start_reply started = {};         ///< Answers `start`.
-  std::string why_not = {};         ///< Answers `hand_over`.
 };
 
 /// Most snapshots of a state on disk omit that state. Followers are sent only the others, which are made on demand.
@@ -72,7 +72,10 @@ struct peer_context {
   std::shared_ptr<const state_machine> machine = {}; ///< Only for `needs_evaluation`. May be null.
   bool has_too_many_effects = false;                 ///< See `peer_options::effect_bytes`.
   state_copies copies = {};
-  bool are_commands_resent = false; ///< See `peer_core_parts`.
+  bool are_commands_resent = false;           ///< See `peer_core_parts`.
+  std::function<bool()> is_service_busy = {}; ///< Likewise.
+  instant applied_at = now;                   ///< When the applier last finished entries, even a part of a portion.
+  bool is_hang_hidden = false; ///< The leader's applier is stuck, and no entry gets past the scripts that wait for it.
 
   /// Returns the time that an entry would get now, as far as this peer knows.
   /// After a restart of all nodes, log time is not set at first. This peer's wall clock stands in for it then.
@@ -81,6 +84,8 @@ struct peer_context {
     const auto time = clock.stamp(state.log.last_time(), now);
     return clock.has_wall() && !clock.base() ? std::max(time, state.wall_time + clock.offset()) : time;
   }
+
+  [[nodiscard]] apply_progress own_progress() const { return {state.backlog.waited(now), applied_at}; }
 
   void emit(auto action) {
     out.actions.reserve(4);

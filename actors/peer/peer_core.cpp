@@ -18,6 +18,7 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
     requests_.delay_commands();
   peer_.machine = parts.machine;
   peer_.are_commands_resent = parts.are_commands_resent;
+  peer_.is_service_busy = parts.is_service_busy;
   peer_.copies.is_state_on_disk = parts.is_state_on_disk;
   raft_.set_levels(levels_.state());
   if (has_feature(parts.levels.own.promised, feature::time_set_back))
@@ -66,12 +67,13 @@ peer_output peer_core::finish_step() {
   if (const auto entry = agenda_.advance())
     agenda_.note_proposed(!run_raft(raft_event::propose{*entry}).refused);
   advance_evaluations();
+  applier_watch_.admit_requests();
   if (raft_.is_leader() && raft_.leadership()->wants_flush() && !std::exchange(is_flush_due_, true))
     peer_.emit(raft_event::flush{});
   latencies_.note_log(raft_.is_leader(), state_.log.last_index(), state_.commit, peer_.now);
   const auto due = std::min({raft_.next_deadline(), requests_.deadline(), session_.deadline(), levels_.deadline(),
                              agenda_.deadline(), evaluations_.deadline(), snapshots_.deadline(),
-                             changes_.is_empty() ? instant::max() : changes_due_});
+                             changes_.is_empty() && transfers_.empty() ? instant::max() : changes_due_});
   if (due < timer_due_) {
     timer_due_ = due;
     const auto after = std::max(due - peer_.now, duration::zero());
@@ -111,7 +113,7 @@ void peer_core::handle(const deadline_due& timer) {
   requests_.tick();
   session_.tick();
   snapshots_.look();
-  if (snapshots_.take_due_no_op() && raft_.is_leader() && !peer_.has_too_many_effects)
+  if ((snapshots_.take_due_no_op() || applier_watch_.needs_no_op()) && raft_.is_leader() && !peer_.has_too_many_effects)
     run_raft(raft_event::propose{single_entry(entry_kind::no_op)});
   if (hashes_.is_postponed())
     propose_due_hash();
@@ -300,6 +302,30 @@ void peer_core::handle(change_asked&& asked) {
 void peer_core::ask_for_changes() {
   changes_due_ = peer_.now + state_.options.times.heartbeat / 4;
   pass_on(changes_.step(state_.leader, state_.history.committed(), raft_.is_stopped() ? instant::max() : peer_.now));
+  ask_for_transfers();
+}
+
+void peer_core::handle(transfer_asked asked) {
+  const auto why = raft_.is_leader() ? raft_.leadership()->why_not_hand_over(asked.to) : "this node does not lead";
+  if (!why.empty())
+    return peer_.emit(change_ended{asked.asker, {{change_result::kind::not_done, why}}});
+  transfers_[asked.to].push_back(asked.asker);
+  ask_for_changes();
+}
+
+// Unlike a change of members, such a request ends with this node's leadership. Its asker then sees who leads next.
+void peer_core::ask_for_transfers() {
+  using result = change_result::kind;
+  std::erase_if(transfers_, [this](const auto& each) {
+    const change_request request{
+        .what = change_request::kind::transfer, .id = each.first, .begun_with = state_.term().value()};
+    const auto step = raft_.is_leader() ? *run_raft(request).change : change_step{change_step::kind::done};
+    if (step.what == change_step::kind::later)
+      return false;
+    for (const auto asker : each.second)
+      peer_.emit(change_ended{asker, {{step.why.empty() ? result::done : result::not_done, step.why}}});
+    return true;
+  });
 }
 
 void peer_core::pass_on(const pending_changes::output& out) {
@@ -358,6 +384,8 @@ void peer_core::pass_on(const level_agreement::output& out) {
 void peer_core::handle(applied report) {
   if (report.answers)
     session_.handle(std::move(*report.answers));
+  if (report.up_to > state_.applied)
+    peer_.applied_at = peer_.now;
   const auto level = std::max(level_in(report.level), levels().in_force); // A data group's level is in no entry.
   raft_.set_applied(report.up_to, has_feature(level, feature::time_set_back) ? report.time_offset : std::nullopt);
   agenda_.handle(report);
@@ -567,6 +595,7 @@ peer_state peer_core::describe(instant now) const {
   told.has_too_many_effects = told.is_leader && peer_.has_too_many_effects;
   told.lacks_room = lacks_room(now);
   told.apply_wait = state_.backlog.waited(now);
+  told.last_apply_ago = now - peer_.applied_at;
   for (const auto& [id, noticed_at] : state_.rolled_back)
     told.rolled_back.push_back(id);
   return told;

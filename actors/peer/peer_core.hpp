@@ -28,8 +28,9 @@ struct peer_core_parts {
   session_id session = {};
   std::shared_ptr<const state_machine> machine = {}; ///< Decides which commands need evaluation. Null: none does.
   bool is_state_on_disk = false;
-  bool snapshots_shorten_replay = false; ///< Its store keeps snapshots, and a restart begins at the newest one.
-  bool are_commands_resent = false;      ///< All senders try again after `no_leader`, as the routers of shards do.
+  bool snapshots_shorten_replay = false;      ///< Its store keeps snapshots, and a restart begins at the newest one.
+  bool are_commands_resent = false;           ///< All senders try again after `no_leader`, as the routers of shards do.
+  std::function<bool()> is_service_busy = {}; ///< Whether a service has work of any kind. Empty without a service.
 };
 
 /// That member is reached at a new address. The peer ignores members that have none.
@@ -42,6 +43,12 @@ struct member_introduced {
 struct change_asked {
   std::uint64_t asker;
   change_request request;
+};
+
+/// Ends with `change_ended`, once the transfer has begun or is refused. `to` may be `nobody`.
+struct transfer_asked {
+  std::uint64_t asker;
+  peer_id to;
 };
 
 /// Ends with `level_reply`.
@@ -105,7 +112,7 @@ private:
   void handle(const member_introduced& member);
   void handle(const link_sighting& seen);
   void handle(const linked_members& linked);
-  void handle(const hand_over& request) { peer_.out.why_not = run_raft(request).why_not; }
+  void handle(transfer_asked asked);
   void handle(change_asked&& asked);
   void handle(const founding_news& news) { waits_for_ = news.waits_for; }
   void handle(const ticket_shown& joiner);
@@ -129,6 +136,7 @@ private:
   void handle(const fetch_entries& request) { feed_.handle(request); }
   void handle(const log_read& read) { feed_.handle(read); }
   void handle(applied report);
+  void handle(const applier_progress& report) { applier_watch_.handle(report); }
   void propose_due_hash();
   void handle(evaluation_begun event) { evaluations_.handle(event); }
   void handle(entries_evaluated&& result) { evaluations_.handle(std::move(result)); }
@@ -172,6 +180,7 @@ private:
   void note_contact(peer_id follower);
   void compact(snapshot_schedule::compaction plan);
   void ask_for_changes();
+  void ask_for_transfers();
 
   raft raft_;
   const raft_state& state_ = raft_.state();
@@ -192,8 +201,9 @@ private:
   /// An asker's forwards have this number plus its count.
   std::uint64_t change_numbers_ = requests_.start_of(number_range::changes_of_members);
   instant changes_due_{};
-  std::optional<std::uint64_t> reported_version_; ///< The version of the last configuration that was emitted.
-  std::uint64_t members_reported_ = 0;            ///< How often that configuration was emitted.
+  std::map<peer_id, std::vector<std::uint64_t>> transfers_; ///< The askers that wait for each successor's trial.
+  std::optional<std::uint64_t> reported_version_;           ///< The version of the last configuration that was emitted.
+  std::uint64_t members_reported_ = 0;                      ///< How often that configuration was emitted.
 
   evaluation_report evaluation_;       ///< The newest report of this group.
   std::uint64_t evaluation_count_ = 0; ///< Counts those reports.

@@ -75,6 +75,7 @@ struct restart_replicator {
 } // namespace raft_event
 
 /// Requests a leadership transfer to `to`; with `nobody`, to any voter. The reply is empty, or says why not.
+/// A peer replies after the successor's trial (`apply_trials`). As an event of `raft`, it needs no trial.
 struct hand_over {
   peer_id to;
 };

@@ -27,6 +27,7 @@ void progress::handle(const snapshot_reply& reply) {
   if (!transfer() && match_ >= next_)
     move_to(match_.next()); // Late proof of more than the snapshot.
   hear(sent, reply.read_round);
+  out_.heard->applied = log_index{}; // No index would mean that the follower never reports one, and counts as able.
 }
 
 void progress::handle(const piece_fetched& fetched) {

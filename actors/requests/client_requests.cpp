@@ -278,6 +278,9 @@ void client_requests::look_later() {
 void client_requests::tick() {
   looks_at_ = peer_.now + options_.times.heartbeat;
   refuse(line_.take_overdue(peer_.state.commit, peer_.now), refusal::uncertain); // They stay in the log.
+  for (auto& each : forwarded_)
+    if (each.what == operation::command && !each.is_refused)
+      overtime_.extend(each.number, each.who, peer_.own_progress(), peer_.now);
   lose_forwards([&](const auto& each) { return peer_.now >= std::min(each.who.deadline, each.heard_until); });
   give_slow_reads_to_leader();
   std::erase_if(kept_, [&](const client_batch& each) {

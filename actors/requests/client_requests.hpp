@@ -119,6 +119,7 @@ private:
   instant looks_at_{};
   std::optional<duration> index_took_; ///< How long the present leader's last read index took to come.
   std::uint64_t stale_replies_ = 0;
+  overtime overtime_{options_.client_deadline};
 };
 
 } // namespace troupe

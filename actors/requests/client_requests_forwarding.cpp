@@ -89,6 +89,8 @@ void client_requests::take_answers(forward_reply& reply) {
     refuse(forwarded_.take_refused_before(*batch), refusal::no_leader);
     const auto count = static_cast<std::uint32_t>(reply.ends.size());
     peer_.emit(client_reply{batch->who, answer_list{std::move(reply.answers), std::move(reply.ends)}});
+    if (batch->what == operation::command)
+      overtime_.note_answer(batch->number, peer_.now);
     forwarded_.note_answered(*batch, count);
   }
 }

@@ -182,6 +182,7 @@ void node_session::handle(session_answers part) {
     part.answers = without_first_answers(part.answers, batch->next() - part.first);
   peer_.emit(client_reply{batch->who, std::move(part.answers)});
   retry_.note_progress(peer_.now);
+  overtime_.note_answer(batch->first, peer_.now);
   log_end_at_loss_.reset();
   batch->who.offset = static_cast<std::uint32_t>(end - batch->first);
   if (end == batch->end())
@@ -206,8 +207,12 @@ instant node_session::deadline() const {
 
 void node_session::tick() {
   looks_at_ = peer_.now + options_.times.heartbeat;
-  for (auto batch = open_.begin(); batch != open_.end() && batch->who.deadline <= peer_.now;)
-    batch = awaits_applier(*batch) ? std::next(batch) : give_up(batch, refusal::no_leader);
+  for (auto batch = open_.begin(); batch != open_.end();) {
+    if (batch->copies.may_have_run())
+      overtime_.extend(batch->first, batch->who, peer_.own_progress(), peer_.now);
+    const bool waits = batch->who.deadline > peer_.now || awaits_applier(*batch);
+    batch = waits ? std::next(batch) : give_up(batch, refusal::no_leader);
+  }
   resend_if_lost();
 }
 

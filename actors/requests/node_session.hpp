@@ -79,6 +79,7 @@ private:
   log_index applied_;
   instant looks_at_{};
   retry_rule retry_{options_.times.election_timeout_max, options_.client_deadline / 2};
+  overtime overtime_{options_.client_deadline};
   std::optional<log_index> log_end_at_loss_; ///< Where the log ended when the present wait had lasted too long.
 };
 

@@ -53,7 +53,7 @@ router_options router_options_of(const coordinator_options& options) {
           {options.self, options.start},
           std::mt19937_64{options.peer.seed ^ options.start}() << 24,
           {std::min(options.gather.lot_bytes, operation_bytes), options.gather.lot_answer_bytes,
-           options.peer.times.election_timeout_min},
+           options.peer.times.election_timeout_min, options.peer.client_deadline},
           operation_bytes,
           options.gather.waiting_bytes};
 }
@@ -468,6 +468,7 @@ void coordinator::handle(const event::replica_described& described) {
   const auto disks = [](const peer_state& of) { return std::tie(of.lacks_room, of.full_disks, of.full_disk_cause); };
   is_report_due_ = is_report_due_ || disks(record.state) != disks(state);
   record.state = state;
+  router_.note_progress(group, {state.apply_wait, now_ - state.last_apply_ago}, now_);
   record.health = health_by(state);
   record.lagging = record.watch.step(state, now_);
   is_report_due_ = is_report_due_ || before != std::pair{record.health, record.lagging} || was_behind_ != is_behind();

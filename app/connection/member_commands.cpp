@@ -183,11 +183,11 @@ dispatch_result transfer_groups(connection_call& c) {
   const sharding::transfer_order order{group, is_of_node ? peer_id{number} : shards->view->leader_of(group), to};
   if (auto why = why_no_transfer(*shards->view, order); !why.empty())
     return reply_at_once(c, not_done(std::move(why)));
-  c.connection.actions.emplace_back(client_action::hand_over{nobody, order});
+  c.connection.actions.emplace_back(client_action::hand_over{order});
   return reply_at_once(c, reply::ok);
 }
 
-/// Replies once the handover has begun. A follower forwards it like a change of members.
+/// Replies once the handover has begun. The peer treats it like a change of members.
 dispatch_result troupe_transfer(connection_call& c) {
   if (c.size() > 2 && (c.is(2, "group") || c.is(2, "from")))
     return transfer_groups(c);
@@ -201,10 +201,7 @@ dispatch_result troupe_transfer(connection_call& c) {
   const auto& peer = (*c.connection.status)->peer;
   if (const auto why = why_no_handover(peer, to); !why.empty())
     return reply_at_once(c, error_reply(why));
-  if (!peer.is_leader)
-    return ask_peer(c, {{.what = change_request::kind::transfer, .id = to, .begun_with = peer.term.value()}});
-  c.connection.actions.emplace_back(client_action::hand_over{to});
-  return reply_at_once(c, reply::ok);
+  return ask_peer(c, {{.what = change_request::kind::transfer, .id = to, .begun_with = peer.term.value()}});
 }
 
 /// Replies once the change is committed. The shards move afterwards.

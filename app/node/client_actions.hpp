@@ -32,10 +32,9 @@ struct change_shards {
 struct raise_level {
   feature_level level;
 };
-/// The node leads, and is to hand over to this member, or to any if it is `nobody`.
+/// Data groups are to change their leader. This node need not lead them.
 struct hand_over {
-  peer_id to;
-  std::optional<sharding::transfer_order> of_groups = {}; ///< Takes the place of `to`. The node need not lead.
+  sharding::transfer_order of_groups;
 };
 /// The leader is to kill the script that it has reported so.
 struct kill_script {

@@ -630,7 +630,7 @@ void server::execute(client_action::raise_level order, const client_identity& by
 }
 
 void server::execute(client_action::hand_over order, const client_identity&) {
-  out_.add(action::hand_over{order.to, order.of_groups});
+  out_.add(action::hand_over{order.of_groups});
 }
 
 void server::execute(client_action::apply_settings, const client_identity&) {

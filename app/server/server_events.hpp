@@ -153,8 +153,7 @@ struct report_behind_stores {
 };
 struct configure_stores {}; ///< `node_state::replica_options` has changed.
 struct hand_over {
-  peer_id to;
-  std::optional<sharding::transfer_order> of_groups = {};
+  sharding::transfer_order of_groups;
 };
 /// `event::members_changed` is to follow.
 struct change_members {

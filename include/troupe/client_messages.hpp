@@ -221,6 +221,8 @@ struct peer_state {
   duration apply_wait = {};
   /// At the leader: the followers that lack entries which they have acknowledged, as after a revert of their machine.
   std::vector<peer_id> rolled_back = {};
+  /// How long ago its state machine or service last finished entries. Unlike `applied`, it follows each call.
+  duration last_apply_ago = {};
 
   TROUPE_RELEASED_FIELDS(id, role, term, is_leader, leader, commit, applied, last, log_start, snapshot, snapshot_bytes,
                          is_disk_full, has_say, followers, stale_replies_dropped, elections_started, leader_changes,

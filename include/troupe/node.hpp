@@ -149,8 +149,9 @@ public:
   node& operator=(const node&) = delete;
 
   /// Submits one command; any node forwards it to the leader. The outcome arrives within about
-  /// `options.client_deadline`. An answered command is durable on a majority and applied. From feature level 2 on, the
-  /// node retries it at each new leader until then, and it runs at most once. You must resolve an uncertain outcome.
+  /// `options.client_deadline`. A committed command waits longer while the commands before it keep finishing.
+  /// An answered command is durable on a majority and applied. From feature level 2 on, the node retries it at each
+  /// new leader until its deadline, and it runs at most once. You must resolve an uncertain outcome.
   [[nodiscard]] std::future<outcome> submit(std::string command);
   /// The same with a callback. `then` is called once, on one of the node's threads. It may submit more, and must not
   /// block. If the node has stopped, `then` runs on the caller's thread before this returns.
@@ -182,11 +183,13 @@ public:
 
   /// Hands this node's leadership to the voter `to`, or to any if that is `nobody`. Commands pause meanwhile.
   /// The result is `done` once that node leads, and `not_done` if this node does not lead or `to` cannot.
+  /// First the node serves on, until the successor has applied a new entry. That may take four minimum election
+  /// timeouts from its commit, and ten in all.
   /// It is `unknown` if another node has won, or none within `options.client_deadline`. Slow disks extend that.
   [[nodiscard]] change_result transfer(peer_id to = nobody);
 
   /// Changes the members, from any node, while the cluster serves. The result is there within `options.client_deadline`
-  /// or so. `state().members` lists them.
+  /// or so. `state().members` lists them. The last voter that can serve is not removed: the result is `not_done`.
   [[nodiscard]] change_result change_members(const member_change& change);
 
   /// Takes a snapshot of all that this node knows to be committed, and returns its index once it is durable.

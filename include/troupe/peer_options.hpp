@@ -64,7 +64,8 @@ struct bounds {
   std::size_t proposal_bytes = std::size_t{16} << 20;
   /// Reads accepted and not yet answered.
   std::size_t waiting_reads = 65536;
-  /// The same in bytes, until a quorum has confirmed them.
+  /// The same in bytes. Both limits hold for the reads that wait for a quorum. They hold again, with up to a quarter
+  /// more, for those that the state machine has not reached, even if their deadline has passed.
   std::size_t waiting_read_bytes = std::size_t{64} << 20;
   /// Bytes of proposals and reads that a follower has forwarded without a reply yet.
   std::size_t forwarded_bytes = std::size_t{16} << 20;
@@ -126,6 +127,7 @@ struct peer_options {
   std::uint64_t state_hash_entries = 10'000;
   /// After this time an unconfirmed read, or a forwarded request without an answer, ends with an error.
   /// At a `node`, so does an operation that waits for the state machine, one minimum election timeout later.
+  /// A committed command gets more time for as long as one command finishes within each such span. A read gets none.
   duration client_deadline = std::chrono::seconds{5};
   /// Seeds every random choice of the peer (election timeouts, vote rounds).
   std::uint64_t seed = 1;

@@ -63,6 +63,11 @@ public:
   /// Fails the run unless a sync of the node has failed.
   void node_ends_itself(peer_id id, const std::string& why);
 
+  /// From now on, each client's command takes so long at each node.
+  void set_command_cost(duration cost) { command_cost_ = cost; }
+  /// A node applies a client's command.
+  void spend_on_command() { runtime_.spend(command_cost_); }
+
   /// Returns the faults that are in effect, by the order in which they began.
   [[nodiscard]] const std::map<std::uint64_t, fault>& present() const { return present_; }
   [[nodiscard]] const node_faults& at(peer_id id) const { return nodes_[id.value() - 1]; }
@@ -85,6 +90,7 @@ private:
   std::vector<node_faults> nodes_;
   std::map<std::pair<peer_id, peer_id>, unsigned> cuts_;
   unsigned bad_networks_ = 0;
+  duration command_cost_{};
   std::map<std::uint64_t, fault> present_;
   std::uint64_t last_number_ = 0;
   std::uint64_t epoch_ = 0; ///< Faults of an earlier one neither begin nor end any more.

@@ -15,7 +15,16 @@
 
 namespace troupe {
 
-enum class lasting_kind : std::uint8_t { slow_syncs, frozen_applier, freezing_appliers, thin_link, rollback, clones };
+enum class lasting_kind : std::uint8_t {
+  slow_syncs,
+  frozen_applier,
+  freezing_appliers,
+  hung_query,
+  costly_commands,
+  thin_link,
+  rollback,
+  clones
+};
 
 /// What stays wrong in the last phase of a run (lasting.hpp).
 struct lasting_condition {

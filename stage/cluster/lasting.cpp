@@ -1,5 +1,6 @@
 #include "stage/cluster/lasting.hpp"
 
+#include "actors/peer/handles.hpp"
 #include "actors/peer/handover_backoff.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/slow_disks.hpp"
@@ -33,6 +34,8 @@ public:
     case lasting_kind::slow_syncs: slow_syncs(); break;
     case lasting_kind::frozen_applier: freeze_one_applier(); break;
     case lasting_kind::freezing_appliers: freeze_all_appliers(); break;
+    case lasting_kind::hung_query: hang_in_query(); break;
+    case lasting_kind::costly_commands: import_costly_commands(); break;
     case lasting_kind::thin_link: thin_link(); break;
     case lasting_kind::rollback: roll_back(); break;
     case lasting_kind::clones: boot_clones(); break;
@@ -90,6 +93,93 @@ private:
       serve_one_round();
     }
     demand_steady_leader(changes);
+  }
+
+  // No command comes, so no entry shows who hangs.
+  void hang_in_query() {
+    if (nodes_.size() == 1)
+      return;
+    frozen_ = chance_.chance(60) ? world_.leader() : any_follower();
+    freeze_at_query(frozen_);
+    const auto is_frozen_leader = [&] { return world_.leader() == frozen_; };
+    if (is_frozen_leader()) {
+      const auto until = runtime_.now() + 10 * unit_ + handover_backoff::longest_wait;
+      if (!runtime_.run_until(until, [&] { return !is_frozen_leader() && world_.leader() != nobody; }))
+        fail("L24: node " + text(frozen_) + " leads on while its query hangs");
+      runtime_.run_for(unit_);
+    }
+    for (const auto to : {chance_.chance(70) ? frozen_ : nobody, nobody, frozen_}) {
+      if (world_.leader() != nobody)
+        runtime_.post<std::string>(world_.node(world_.leader()).peer(), hand_over{to});
+      if (runtime_.run_until(runtime_.now() + 4 * unit_, is_frozen_leader))
+        fail("L25: a transfer goes to node " + text(frozen_) + ", which hangs");
+    }
+    demand_service();
+    end(fault_kind::slow_apply);
+    frozen_ = nobody;
+    if (nodes_.size() == world_.nodes() && chance_.chance(50))
+      remove_last_server();
+  }
+
+  // Some workloads have no queries. A barrier takes the same way.
+  void freeze_at_query(peer_id id) {
+    bool is_asked = false;
+    for (int tries = 0; tries < 10 && !is_asked; ++tries) {
+      runtime_.run_for(unit_);
+      is_asked = world_.clients().ask_one(id).value().what == operation::query;
+    }
+    if (!is_asked) {
+      runtime_.run_for(unit_);
+      runtime_.post<barrier_reply>(world_.node(id).peer(), read_barrier{});
+    }
+    strike(fault_kind::slow_apply, id, for_good);
+  }
+
+  void remove_last_server() {
+    heal_all();
+    const auto last = any_node();
+    for (const auto id : nodes_)
+      if (id != last)
+        strike(fault_kind::slow_apply, id, for_good);
+    strike(fault_kind::remove, last, for_good);
+    const auto is_removed = [&] { return !world_.members().committed().ids().is_voter(last); };
+    if (runtime_.run_until(runtime_.now() + 10 * unit_, is_removed))
+      fail("L26: node " + text(last) + " is removed, and no other voter can serve");
+    strike(fault_kind::slow_apply, last, for_good);
+    if (!runtime_.run_until(runtime_.now() + 30 * unit_ + 2 * longest_wait(), is_removed))
+      fail("L26: node " + text(last) + " hangs, and cannot be removed");
+    world_.members().demand_all();
+    heal_all();
+    serve_one_round();
+  }
+
+  // Each part takes two deadlines. A node sees no progress of a data group that has no replica there, except its own.
+  void import_costly_commands() {
+    const auto per_deadline = 2 + static_cast<int>(chance_.below(12));
+    const auto changes = world_.leader_changes();
+    world_.faults().set_command_cost(shortest_deadline() / per_deadline);
+    asked_.clear();
+    auto at = any_node();
+    for (int part = 0; part < 3; ++part, at = world_.is_sharded() ? at : any_node()) {
+      for (int left = 2 * per_deadline; left > 0; left -= asked_.back().what == operation::command ? 1 : 0)
+        asked_.push_back(world_.clients().ask_one(at).value());
+      runtime_.run_for(world_.time_per_entry());
+    }
+    if (chance_.chance(30))
+      strike(fault_kind::transfer, any_node(), {});
+    const auto& ledger = world_.ledger();
+    for (const auto what : {operation::query, operation::command}) {
+      runtime_.run_for(longest_wait() + (what == operation::command ? 6 * shortest_deadline() : duration::zero()));
+      for (const auto& one : asked_)
+        if (one.what == what && !ledger.has_ended(one.id))
+          fail("L21: operation " + text(one.id) + " has no end");
+    }
+    world_.faults().set_command_cost({});
+    for (const auto& one : asked_)
+      if (ledger.end_of(one.id) == operation_ledger::fate::uncertain && world_.leader_changes() == changes)
+        fail("L27: command " + text(one.id) + " of node " + text(one.at) + " is overdue though commands finish");
+    heal_all();
+    serve_one_round();
   }
 
   // Heartbeats overtake nothing here, unlike in a real link. So the others must be a quorum.

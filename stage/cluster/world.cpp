@@ -129,6 +129,8 @@ void stage_world::watch_root() {
   ledger_.on_each = [this](peer_id node, operation_id id, const command& what, std::string_view answer) {
     note_applied(node, what);
     ports_.note_command(id, what);
+    if (id != operation_id{})
+      faults_.spend_on_command();
     if (runtime_.judge().failed())
       return; // The story ends with what broke the promise.
     auto* event = note(

@@ -41,7 +41,11 @@ void note_activation(const command& applied, const sharding::host& host) {
 
 shard_watch::shard_watch(stage_world& world) : world_{world}, ledger_{world.runtime().judge()} {
   world.ledger().on_each_of_shard = [this](shard_id shard, std::size_t generation, operation_id id,
-                                           const command& what) { ledger_.note_command(shard, generation, id, what); };
+                                           const command& what) {
+    ledger_.note_command(shard, generation, id, what);
+    if (id != operation_id{})
+      world_.faults().spend_on_command();
+  };
   world.ledger().on_generation = [this](shard_id shard, std::size_t earlier, std::uint64_t kept, bool is_served) {
     ledger_.note_generation(shard, earlier, kept, is_served);
   };

@@ -224,6 +224,6 @@ TEST_CASE("C7 a forwarded lot takes its answers in order, and each once") {
   CHECK_FALSE(batches.find(5, 0));
   CHECK(batches.find(5, 2));
   CHECK(batches.take_if([](const auto&) { return true; }).size() == 1);
-  CHECK(batches.bytes() == 0);
+  CHECK(batches.totals().bytes == 0);
   CHECK(batches.empty());
 }

@@ -111,18 +111,18 @@ SCENARIO("what a leader has refused goes to the next one, but never behind a lat
   forwarded_batches under_way;
   for (std::uint64_t number = 1; number <= 4; ++number)
     under_way.add(passed_on(number));
-  under_way.find(2, 0)->is_refused = true;
-  under_way.find(4, 0)->is_refused = true;
+  under_way.note_refused(*under_way.find(2, 0));
+  under_way.note_refused(*under_way.find(4, 0));
   CHECK(under_way.take_refused().empty()); // What became of 3 is open.
   WHEN("the one between them is refused, too") {
-    under_way.find(3, 0)->is_refused = true;
+    under_way.note_refused(*under_way.find(3, 0));
     CHECK(under_way.take_refused().size() == 3);
     CHECK(under_way.take_refused().empty());
     CHECK(under_way.find(1, 0) != nullptr);
   }
   WHEN("the one between them was taken") {
     CHECK(under_way.take_refused_before(*under_way.find(3, 0)).size() == 1);
-    under_way.erase(*under_way.find(3, 0));
+    under_way.take(3);
     CHECK(under_way.take_refused().size() == 1);
   }
   WHEN("nobody knows what became of it") {

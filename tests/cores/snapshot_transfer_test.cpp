@@ -57,6 +57,7 @@ public:
   std::vector<append_entries> entries_sent() { return std::exchange(out_.send, {}); }
   std::optional<fetch_entries> asks_for_entries() { return std::exchange(out_.fetch, std::nullopt); }
   progress& core() { return core_; }
+  [[nodiscard]] const std::optional<follower_heard>& heard() const { return out_.heard; }
   [[nodiscard]] instant now() const { return now_; }
   void gone() { add_step(core_, piece_fetched{log_index{50}, 0, {}}, now_, out_); }
 
@@ -67,6 +68,12 @@ private:
 };
 
 } // namespace
+
+TEST_CASE("A follower that receives a snapshot is not taken for one that reports no applied index") {
+  needs_snapshot r;
+  r.answers(r.sends_piece(), size_bytes, true);
+  CHECK(r.heard().value().applied == log_index{});
+}
 
 TEST_CASE("A replicator sends a snapshot piece by piece, and feels for the log behind it") {
   needs_snapshot r;

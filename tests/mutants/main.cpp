@@ -17,6 +17,7 @@
 #include "tests/mutants/reordered_queries.hpp"
 #include "tests/mutants/unawaited_replica.hpp"
 #include "tests/scripted/slow_counter.hpp"
+#include "tests/scripted/slow_services.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -91,6 +92,11 @@ bool needs_healing(mutant awake) {
   return awake >= mutant::H25 && awake <= mutant::H29;
 }
 
+/// Returns whether a mutant needs `play_slow_services`.
+bool needs_services(mutant awake) {
+  return awake == mutant::U13 || awake == mutant::U14 || awake == mutant::U20;
+}
+
 /// Returns whether a mutant needs a sharded server.
 bool needs_shards(mutant awake) {
   return (awake >= mutant::H11 && awake <= mutant::H18) || awake == mutant::N19 || awake == mutant::N20
@@ -109,7 +115,13 @@ std::string lasting_fault_for(mutant awake) {
   case mutant::U8:
   case mutant::U9:
   case mutant::U10: return "put-back";
-  case mutant::U11: return "slow-apply";
+  case mutant::U11:
+  case mutant::U12:
+  case mutant::U15:
+  case mutant::U16:
+  case mutant::U17:
+  case mutant::U18:
+  case mutant::U19: return "slow-apply";
   default: return {};
   }
 }
@@ -226,6 +238,11 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     result.violation = slow_counter::play_barriers(seed);
     return result;
   }
+  if (needs_services(meant)) {
+    run_result result;
+    result.violation = play_slow_services(seed);
+    return result;
+  }
   if (meant == mutant::H35 || meant == mutant::H36) {
     run_result result;
     result.violation = sharding::reordered_queries{seed}.play();
@@ -273,6 +290,7 @@ bool share_runs(mutant one, mutant other) {
                       needs_shards(of),
                       needs_lab(of),
                       needs_healing(of),
+                      needs_services(of),
                       of >= mutant::G1 && of <= mutant::G11,
                       of >= mutant::W1 && of <= mutant::W8,
                       of >= mutant::H30 && of <= mutant::H34,

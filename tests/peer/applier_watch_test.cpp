@@ -123,4 +123,59 @@ TEST_CASE_FIXTURE(watched_leader, "A peer warns once a minute of an applier with
   }
 }
 
+TEST_CASE("A leader whose query hangs appends one no-op, if that can lead to a handover") {
+  peer_options options;
+  std::uint64_t size = 3;
+  bool has_script = false;
+  bool progresses = false;
+  std::uint64_t no_ops = 0;
+  SUBCASE("as usual") {
+    no_ops = 1;
+  }
+  SUBCASE("not while a long queue of queries moves") {
+    progresses = true;
+  }
+  SUBCASE("not if its indices are the course's") {
+    options.term_start_no_op = false;
+  }
+  SUBCASE("not if it is alone") {
+    size = 1;
+  }
+  SUBCASE("not behind a script, which must give way instead") {
+    has_script = true;
+  }
+  lone_peer leader{1, size, {}, options};
+  if (size == 1) {
+    leader.wait(1s);
+    leader.disk_catches_up();
+  } else {
+    leader.becomes_leader();
+  }
+  REQUIRE(leader.core().is_leader());
+  const auto last = leader.last();
+  peer_context context{leader.core(), leader.state(), leader.now()};
+  applier_watch watch{context};
+  context.emit(answer_queries{});
+  watch.admit_requests();
+  for (int i = 0; i < 70; ++i) {
+    leader.disk_catches_up();
+    if (size > 1)
+      leader.hears_of_follower(2, leader.last());
+    leader.core().set_applied(log_index{last}, std::nullopt);
+    if (has_script && i == 0)
+      leader.hears(raft_event::propose{single_entry(entry_kind::command, "script"), true});
+    leader.wait(100ms);
+    context.now = leader.now();
+    if (progresses)
+      watch.handle({});
+    static_cast<void>(watch.tick(false, {}));
+    if (watch.needs_no_op())
+      leader.hears(raft_event::propose{single_entry(entry_kind::no_op)});
+  }
+  CHECK(leader.core().leadership()->log().last_accepted() == log_index{last + no_ops + (has_script ? 1 : 0)});
+  CHECK(context.is_hang_hidden == (has_script || !options.term_start_no_op));
+  const auto is_warning = [](const peer_action& each) { return std::holds_alternative<fact>(each); };
+  CHECK(std::ranges::count_if(context.out.actions, is_warning) == (progresses ? 0 : 1));
+}
+
 } // namespace troupe::applier_watch_test

@@ -160,6 +160,15 @@ struct evaluating_leader {
 
 } // namespace
 
+TEST_CASE_FIXTURE(evaluating_leader, "A request that hides a stuck applier from the followers is refused") {
+  request();
+  wait(1s);
+  REQUIRE(leader.last() == 1);
+  context.is_hang_hidden = true;
+  finish_step();
+  CHECK(leader.last() == 2);
+}
+
 TEST_CASE_FIXTURE(evaluating_leader, "A leader that yields refuses the requests that wait for its stuck applier") {
   request();
   request();

@@ -164,7 +164,8 @@ TEST_CASE("A cluster serves with each lasting condition") {
     run.lasts = 1s;
     const auto without = play(seed, run, registers);
     for (const auto what : {lasting_kind::slow_syncs, lasting_kind::frozen_applier, lasting_kind::freezing_appliers,
-                            lasting_kind::thin_link, lasting_kind::rollback, lasting_kind::clones}) {
+                            lasting_kind::hung_query, lasting_kind::costly_commands, lasting_kind::thin_link,
+                            lasting_kind::rollback, lasting_kind::clones}) {
       run.world.knobs.lasting = {what, seed};
       INFO(to_string(run.world.knobs));
       const auto result = play(seed, run, registers);
@@ -393,7 +394,10 @@ TEST_CASE("The front door finds a load that forgets, and its files say all of it
   CHECK(contents(found.plan_file) == found.plan);
   CHECK(contents(found.story_file) == found.story);
   CHECK(contents(found.diagram_file) == found.diagram);
-  CHECK(found.story.find("  " + found.plan) != std::string::npos);
+  REQUIRE_FALSE(found.plan.empty());
+  std::istringstream faults{found.plan};
+  for (std::string line; std::getline(faults, line);)
+    CHECK(found.story.find("  " + line + '\n') != std::string::npos);
   CHECK(found.diagram.starts_with("<!"));
   const auto words = to_string(outcome);
   CHECK(words.find("violation: seed=" + std::to_string(found.seed) + " at ") == 0);

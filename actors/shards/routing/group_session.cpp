@@ -134,6 +134,7 @@ void group_session::receive(std::uint64_t number, std::uint32_t offset, const an
       break;
     }
     retry_.note_progress(now);
+    progressed_at_ = now - postponed_;
     if (what == verdict::reply_dropped)
       to.refused(pop(), refusal::uncertain);
     else
@@ -190,8 +191,22 @@ void group_session::postpone(duration by) {
   retry_.postpone(by);
 }
 
+void group_session::note_progress(const apply_progress& replica, instant now) {
+  if (open_.empty() || !open_.front().copies.may_have_run())
+    return;
+  if (const auto at = replica.before(open_.front().deadline + postponed_, now); at != instant{})
+    progressed_at_ = std::max(progressed_at_, at - postponed_);
+}
+
+// Commands end in their order, so each answer is ahead of all open ones. The steps of moves have their own timeout.
+instant group_session::first_deadline() const {
+  const auto& first = open_.front();
+  const bool gets_overtime = what_ == operation::command && first.from != origin::own;
+  return (gets_overtime ? overtime_.deadline_of(first_, first.deadline, progressed_at_) : first.deadline) + postponed_;
+}
+
 void group_session::tick(listener& to, bool may_lose, instant now) {
-  while (!open_.empty() && open_.front().deadline + postponed_ <= now)
+  while (!open_.empty() && first_deadline() <= now)
     give_up_front(refusal::no_leader, to);
   forget_ended_batches();
   if (may_lose && has_resend_timer() && now >= retry_.lost_at()) {
@@ -203,7 +218,7 @@ void group_session::tick(listener& to, bool may_lose, instant now) {
 instant group_session::deadline(bool may_lose, instant now) const {
   if (open_.empty())
     return instant::max();
-  auto due = open_.front().deadline + postponed_;
+  auto due = first_deadline();
   if (may_lose && has_resend_timer())
     due = std::min(due, retry_.lost_at());
   return retry_.deadline(due, now);

@@ -2,6 +2,7 @@
 /// A node's commands, or its queries, for one data group.
 #pragma once
 
+#include "actors/requests/overtime.hpp"
 #include "actors/requests/retry_rule.hpp"
 #include "actors/shards/routing/routed.hpp"
 #include "troupe/peer_options.hpp"
@@ -13,7 +14,8 @@ namespace troupe::sharding {
 struct group_session_limits {
   std::size_t batch_bytes = 0; ///< A batch is closed at this size.
   std::size_t batch_answer_bytes = 0;
-  duration timeout{}; ///< Commands without an answer are resent after this time. It doubles each time.
+  duration timeout{};  ///< Commands without an answer are resent after this time. It doubles each time.
+  duration overtime{}; ///< Clients' commands wait at least so long after the last one that has finished ahead of them.
 };
 
 /// Numbers operations, and sends them to one leader after the other until they end. They end in their order.
@@ -61,6 +63,9 @@ public:
   }
   /// Postpones deadlines and resends by the time for which the leader was busy.
   void postpone(duration by);
+  void postpone_resend(duration by) { retry_.postpone(by); }
+  /// Notes the progress of this node's replica of the group.
+  void note_progress(const apply_progress& replica, instant now);
   /// Ends overdue operations. `may_lose` says that the leader is another node.
   void tick(listener& to, bool may_lose, instant now);
   /// Returns when `tick` or `next_batch` is due.
@@ -76,6 +81,7 @@ private:
 
   [[nodiscard]] bool has_resend_timer() const { return what_ == operation::command && first_unsent_ != first_; }
   [[nodiscard]] bool is_resending() const { return first_ < resent_end_; }
+  [[nodiscard]] instant first_deadline() const;
   [[nodiscard]] bool fits_one_batch() const;
   [[nodiscard]] bool may_send() const;
   void keep_only(std::uint64_t number);
@@ -88,6 +94,8 @@ private:
   group_session_limits limits_;
   std::deque<routed_operation> open_; ///< Their deadlines are earlier by `postponed_`.
   duration postponed_{};
+  overtime overtime_{limits_.overtime};
+  instant progressed_at_{};        ///< When a command last finished ahead of the open ones. Likewise earlier.
   std::uint64_t first_ = 1;        ///< The number of the first open operation.
   std::uint64_t first_unsent_ = 1; ///< `go_back` resets it.
   std::uint64_t resent_end_ = 1;   ///< No withdrawn batch has an operation from this number on.

@@ -289,6 +289,11 @@ void router::postpone(group_id group, duration by, const std::set<shard_id>& mov
           each.deadline += by;
 }
 
+void router::note_progress(group_id group, const apply_progress& replica, instant now) {
+  if (const auto found = channels_.find(group); found != channels_.end())
+    found->second.commands.note_progress(replica, now);
+}
+
 void router::tick(instant now) {
   for (auto& each : stale_.take_overdue(now))
     end(each, refusal::no_leader);
@@ -313,6 +318,8 @@ void router::tick(instant now) {
         && (probe_due(to) <= now || (is_overdue && busy > probe_interval() / 4));
     if (is_probe_due)
       postpone(group, busy);
+    if (is_probe_due && has_callers_) // Copies would only lengthen the backlog.
+      to.commands.postpone_resend(to.probe.busy_time(now, probe_interval()));
     for (auto* each : {&to.commands, &to.queries})
       each->tick(*this, may_lose(to), now);
     if (is_probe_due && !(to.commands.empty() && to.queries.empty()))

@@ -64,6 +64,8 @@ public:
 
   /// The group's leader has been busy for so long. The held operations of its shards pause too, and those of `moving`.
   void postpone(group_id group, duration by, const std::set<shard_id>& moving = {});
+  /// Notes the progress of this node's replica of the group.
+  void note_progress(group_id group, const apply_progress& replica, instant now);
   /// Ends what is overdue; with `instant::max()`, everything.
   void tick(instant now);
   /// Sends what may go now.

@@ -1,0 +1,40 @@
+/// \file
+/// Sizes the calls of a state machine, and the deliveries to a service, by the measured cost of an operation.
+#pragma once
+
+#include "troupe/types.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <cmath>
+
+namespace troupe {
+
+/// Progress shows only between calls, so a call should end soon. It should also be large, because a state machine may
+/// pay for each call. So the size begins at 1, and grows at most fourfold, until a call takes `goal`.
+///
+/// For example, with a goal of 1 s and commands of 20 ms, the calls get 1, 4, 16, 50, 50, ... commands.
+class call_size {
+public:
+  /// After a longer pause, other work may follow, whose cost is unknown.
+  static constexpr auto memory = std::chrono::milliseconds{100};
+
+  explicit call_size(duration goal) : goal_{goal} {}
+
+  /// Returns the most operations for a call that begins now.
+  [[nodiscard]] std::size_t next(instant now) { return size_ = now - ended_at_ > memory ? 1 : size_; }
+
+  void note_call(std::size_t count, instant began, instant ended) {
+    const auto took = std::chrono::duration<double>{std::max(ended - began, duration{1})};
+    const auto fitting = std::ceil(static_cast<double>(count) * (goal_ / took));
+    size_ = static_cast<std::size_t>(std::clamp(fitting, 1.0, static_cast<double>(std::max(size_, 4 * count))));
+    ended_at_ = ended;
+  }
+
+private:
+  duration goal_;
+  std::size_t size_ = 1;
+  instant ended_at_{};
+};
+
+} // namespace troupe

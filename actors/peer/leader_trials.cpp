@@ -1,0 +1,73 @@
+// How a leader makes sure that somebody can serve after a transfer or a removal. See `apply_trials`.
+#include "actors/peer/leader.hpp"
+#include "messages/mutant_names.hpp"
+#include "messages/single_entry.hpp"
+
+#include <limits>
+
+namespace troupe::role {
+
+// A member whose replies lack the applied index counts as able. It is of an older release, or has another transport.
+bool leader::has_applied(peer_id id, log_index index) const {
+  if (id == peer_.self)
+    return peer_.applied >= index;
+  const auto& one = followers_.at(id);
+  return is_connected(one) && (one.applied ? *one.applied >= index : one.match > log_index{});
+}
+
+// Where no entry may be appended, the commit index must do.
+leader::trial_result leader::try_members(const change_request& request, const std::vector<peer_id>& members) {
+  const auto has_any_applied = [&](log_index index) {
+    return std::ranges::any_of(members, [&](peer_id id) { return has_applied(id, index); });
+  };
+  if (has_any_applied(log_index{std::numeric_limits<std::uint64_t>::max()}))
+    return {.has_passed = true};
+  const auto trial = trials_.follow(request, peer_.commit, peer_.now, [this] {
+    const bool is_refused = !peer_.options.term_start_no_op || propose(single_entry(entry_kind::no_op));
+    return is_refused ? peer_.commit : log_.last_accepted();
+  });
+  const trial_result result{trial.index, has_any_applied(trial.index), peer_.now >= trial.due};
+  if (result.has_passed)
+    tried_ = trial.index;
+  if (result.has_passed || result.is_over)
+    trials_.end(request);
+  return result;
+}
+
+change_step leader::try_transfer(const change_request& request) {
+  using kind = change_step::kind;
+  if (auto why = why_not_hand_over(request.id); !why.empty())
+    return {kind::refused, std::move(why)};
+  std::vector<peer_id> successors;
+  for (const auto& [id, one] : followers_)
+    if ((request.id == nobody || id == request.id) && could_lead(id))
+      successors.push_back(id);
+  const auto trial = try_members(request, successors);
+  if (trial.has_passed || TROUPE_MUTANT(successor_untried))
+    return {kind::done, hand_over(request.id)};
+  const auto who = request.id == nobody ? "no other voting member could" : node_name(request.id) + " could not";
+  const auto* cause = peer_.commit < trial.index ? "a new entry has not committed in time"
+      : request.id == nobody                     ? "their state machines hang, or are far behind"
+                                                 : "its state machine hangs, or is far behind";
+  return {trial.is_over ? kind::refused : kind::later, who + " lead now: " + cause};
+}
+
+// A removal waits only for a voter that can serve. One that hangs or is lost stays removable, whatever the others do.
+std::string leader::why_voter_stays(const change_request& request, const membership& next) {
+  const auto id = request.id;
+  const auto staying = next.ids().incoming;
+  if (!peer_.members().is_voter(id) || std::ranges::count(staying, id) > 0 || TROUPE_MUTANT(removal_untried)
+      || (id != peer_.self && (followers_.at(id).has_hung_up || !is_connected(followers_.at(id)))))
+    return {};
+  const auto trial = try_members(request, {staying.begin(), staying.end()});
+  if (trial.has_passed)
+    return {};
+  if (peer_.commit < trial.index)
+    return "a new entry has not committed in time; a change needs a majority of the voters";
+  if (trial.is_over && !has_applied(id, trial.index) && !TROUPE_MUTANT(hung_voter_stays))
+    return {};
+  return "no voter but " + node_name(id) + " could serve now: their state machines are loading, hang, or are far "
+      + "behind; see troupe status, and try again when one has caught up";
+}
+
+} // namespace troupe::role

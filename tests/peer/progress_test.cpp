@@ -1,0 +1,183 @@
+// What counts as an applier's progress, and how that moves deadlines and limits.
+#include "actors/applier/call_size.hpp"
+#include "actors/peer/applier_probes.hpp"
+#include "actors/port/batch_deadlines.hpp"
+#include "tests/peer/leader_parts.hpp"
+
+namespace troupe::progress_test {
+
+namespace {
+
+using namespace test;
+
+constexpr instant began{1h};
+
+/// Returns the sizes of calls in a row, each of which takes `fixed`, and `each` for each command.
+std::vector<std::size_t> sizes_of(call_size& size, instant& now, int calls, duration fixed, duration each) {
+  std::vector<std::size_t> all;
+  for (; calls > 0; --calls) {
+    const auto count = all.emplace_back(std::min<std::size_t>(size.next(now), 256));
+    const auto before = std::exchange(now, now + fixed + each * static_cast<int>(count));
+    size.note_call(count, before, now);
+  }
+  return all;
+}
+
+struct probing_peer : leader_parts {
+  probing_peer() : leader_parts{small_limits(), 0, 0} {}
+
+  static peer_options small_limits() {
+    peer_options options;
+    options.limits.waiting_reads = 1000;
+    options.limits.waiting_read_bytes = 1'000'000;
+    return options;
+  }
+
+  /// Returns how many of these reads reach the applier. If it works, it answers each probe at once.
+  int read(int count, std::size_t bytes, bool works) {
+    const auto block = single_entry(entry_kind::command, std::string(bytes, 'q'));
+    int admitted = 0;
+    for (; count > 0; --count) {
+      context.emit(answer_queries{{}, {}, block});
+      probes.admit_requests();
+      const auto actions = std::exchange(context.out.actions, {});
+      if (const auto* reply = std::get_if<client_reply>(&actions.front()))
+        CHECK(std::get<refusal>(reply->what) == refusal::busy);
+      else
+        ++admitted;
+      sent += actions.size() - 1;
+      if (works && actions.size() > 1)
+        probes.note_answer();
+    }
+    return admitted;
+  }
+
+  bool is_probed_after(duration span) {
+    context.now += span;
+    probes.look();
+    return !std::exchange(context.out.actions, {}).empty();
+  }
+
+  applier_probes probes{context};
+  std::size_t sent = 0;
+};
+
+} // namespace
+
+TEST_CASE("Calls begin small, and grow until one takes its time") {
+  using sizes = std::vector<std::size_t>;
+  call_size size{1s};
+  auto now = began;
+  SUBCASE("costly commands") {
+    CHECK(sizes_of(size, now, 5, 0s, 31250us) == sizes{1, 4, 16, 32, 32});
+    CHECK(sizes_of(size, now, 3, 0s, 2s) == sizes{32, 1, 1});
+  }
+  SUBCASE("a state machine that pays for each call") {
+    CHECK(sizes_of(size, now, 20, 700ms, 1us).back() == 256);
+  }
+  SUBCASE("a pause ends the memory of cheap commands") {
+    CHECK(sizes_of(size, now, 6, 0s, 1us) == sizes{1, 4, 16, 64, 256, 256});
+    CHECK(size.next(now + 1s) == 1);
+  }
+}
+
+TEST_CASE_FIXTURE(probing_peer, "Only a query or a busy service brings a probe, and one is open at most") {
+  CHECK_FALSE(is_probed_after(1s));
+  SUBCASE("a query") {
+    read(1, 1, false);
+  }
+  SUBCASE("a service") {
+    context.is_service_busy = [] { return true; };
+  }
+  CHECK(is_probed_after(1s));
+  CHECK_FALSE(is_probed_after(1min));
+  CHECK(probes.waited() == 1min);
+  probes.note_answer();
+  context.is_service_busy = [] { return false; };
+  CHECK_FALSE(is_probed_after(1s));
+  CHECK(probes.waited() == 0s);
+}
+
+TEST_CASE_FIXTURE(probing_peer, "Reads keep their place in the limits until the applier has passed them") {
+  const auto check = [&](std::size_t bytes, int limit) {
+    CHECK(read(10 * limit, bytes, true) == 10 * limit);
+    sent = 0;
+    const auto admitted = read(10 * limit, bytes, false);
+    CHECK(admitted >= limit);
+    CHECK(admitted <= limit * 5 / 4 + 1);
+    CHECK(sent == 1);
+    probes.note_answer();
+    CHECK(read(10 * limit, bytes, true) == 10 * limit);
+  };
+  SUBCASE("by number") {
+    check(1, 1000);
+  }
+  SUBCASE("by bytes") {
+    check(9990, 100);
+  }
+}
+
+TEST_CASE("A forwarded command gets more time only for progress ahead of it") {
+  overtime rule{5s};
+  awaiting who;
+  who.deadline = began + 5s;
+  const auto ends_after = [&](const auto& progress_at) {
+    auto now = began;
+    for (; now < who.deadline && now < began + 1h; now += 100ms)
+      rule.extend(7, who, progress_at(now + 100ms), now + 100ms);
+    return now - began;
+  };
+  const auto answers_to = [&](std::uint64_t number, duration own_work) {
+    return [&rule, number, own_work](instant now) {
+      rule.note_answer(number, std::min(now, began + 1min));
+      return now <= began + own_work ? apply_progress{now - began, now} : apply_progress{};
+    };
+  };
+  SUBCASE("its answers, from a leader that is slower than this replica") {
+    CHECK(ends_after(answers_to(7, 1s)) == 65s);
+  }
+  SUBCASE("late answers without long work") {
+    CHECK(ends_after(answers_to(7, 0s)) == 5s);
+  }
+  SUBCASE("answers to a later batch") {
+    CHECK(ends_after(answers_to(8, 1s)) == 6s);
+  }
+  SUBCASE("a backlog that hangs after a minute") {
+    CHECK(ends_after([](instant now) { return apply_progress{now - began, std::min(now, began + 1min)}; }) == 65s);
+  }
+  SUBCASE("a replica that keeps up") {
+    CHECK(ends_after([](instant now) { return apply_progress{10ms, now}; }) == 5s);
+  }
+  SUBCASE("a replica that is always 20 s behind") {
+    CHECK(ends_after([](instant now) { return apply_progress{20s, now}; }) == 29900ms);
+  }
+}
+
+TEST_CASE("A port's commands wait while commands finish, and its reads do not") {
+  batch_deadlines deadlines{5s};
+  deadlines.add(1, operation::command, began);
+  deadlines.add(2, operation::query, began + 1s);
+  deadlines.add(3, operation::command, began + 1s);
+  SUBCASE("by their answers") {
+    deadlines.note_answer(1, began + 4s);
+  }
+  SUBCASE("by the peer's state") {
+    deadlines.note_applied(began + 4s);
+  }
+  deadlines.note_answer(2, began + 5s);
+  CHECK(deadlines.take_timer() == began + 6s);
+  CHECK(deadlines.take_overdue(began + 6s).value().number == 2);
+  CHECK_FALSE(deadlines.take_overdue(began + 8s));
+  CHECK(deadlines.take_overdue(began + 9s).value().number == 1);
+  CHECK(deadlines.take_overdue(began + 9s).value().when_overdue == refusal::uncertain);
+}
+
+TEST_CASE("A port's command that hangs gets no time from later ones, which a new leader answers") {
+  batch_deadlines deadlines{5s};
+  deadlines.add(1, operation::command, began);
+  deadlines.add(2, operation::command, began + 4s);
+  deadlines.note_answer(2, began + 4s);
+  CHECK(deadlines.take_overdue(began + 5s).value().number == 1);
+}
+
+} // namespace troupe::progress_test
