@@ -23,6 +23,7 @@
 #include "troupe/node_port.hpp"
 #include "troupe/replicated_machine.hpp"
 
+#include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <mutex>
@@ -39,6 +40,10 @@ void end_process(const node_end& end) {
   print_to_stderr("troupe: " + end.words + '\n');
   std::_Exit(1);
 }
+
+/// The code with which this thread has called `exit`. It is noted only once an `on_end` has been called.
+thread_local std::optional<int> own_exit_code;
+thread_local bool is_in_on_end = false;
 
 endpoint parse_address(const std::string& name, const std::string& text) {
   if (auto parsed = parse_endpoint(text))
@@ -243,8 +248,18 @@ node_options checked_options(const node_config& config) {
 node_end_handler end_handler_of(const node_config& config) {
   return [then = config.on_end ? config.on_end : end_process](node_end end) {
     end.words = with_library_names(std::move(end.words));
+    ::on_exit([](int code, void*) { own_exit_code = code; }, nullptr); // It runs before the static destructors.
+    is_in_on_end = true;
     then(end);
+    is_in_on_end = false;
   };
+}
+
+void finish_exit_in_on_end() {
+  if (!is_in_on_end || !own_exit_code)
+    return;
+  std::fflush(nullptr);
+  std::_Exit(*own_exit_code);
 }
 
 void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer) try {
@@ -311,6 +326,7 @@ struct node::inside {
   // Handles stay as they are: other threads may be about to use them.
   // Plain threads may call at the same time, and have no mailbox to take turns in: the later ones wait here.
   void stop() {
+    finish_exit_in_on_end();
     std::call_once(stopped, [this] {
       running.stop();
       running.await_end();

@@ -21,6 +21,10 @@ namespace troupe {
 /// Returns a handler that calls `config.on_end`, or else ends the process.
 [[nodiscard]] node_end_handler end_handler_of(const node_config& config);
 
+/// Ends the process if this thread has called `exit` in an `on_end`. Call it before waiting for a node's end.
+/// That `exit` destroys a static node on one of the node's own threads, which would wait for itself.
+void finish_exit_in_on_end();
+
 /// Executes `node::reload_certificates`. `observer` may be null.
 void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer);
 

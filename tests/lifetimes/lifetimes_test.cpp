@@ -90,6 +90,10 @@ TEST_CASE("A client may live anywhere") {
   check_all_storages("client");
 }
 
+TEST_CASE("An on_end may call exit, also if its node is static") {
+  CHECK(run_host("node", "static, with exit in on_end") == "exit 7");
+}
+
 TEST_CASE("A write to a stderr without a reader ends no process, and the signals stay as they were") {
   CHECK(run_host("node", "stderr without a reader") == "exit 1");
 }

@@ -6,6 +6,7 @@
 
 #include <array>
 #include <csignal>
+#include <cstdlib>
 #include <future>
 #include <thread>
 
@@ -90,6 +91,15 @@ void write_to_stderr(bool is_closed) {
   static_cast<void>(one.submit("throw").get());
 }
 
+void exit_in_on_end() {
+  auto config = lone_config();
+  config.on_end = [](const node_end&) { std::exit(7); };
+  static node one{config, new_machine()};
+  one.submit("throw", [](const outcome&) {});
+  for (;;)
+    ::pause();
+}
+
 void run(const std::string& storage) {
   if (storage == "automatic") {
     holder{}.fill();
@@ -106,6 +116,8 @@ void run(const std::string& storage) {
     outermost.fill();
   } else if (storage == "stderr without a reader" || storage == "stderr closed") {
     write_to_stderr(storage == "stderr closed");
+  } else if (storage == "static, with exit in on_end") {
+    exit_in_on_end();
   } else {
     require(is_made_early, "STORAGE");
   }
