@@ -368,8 +368,10 @@ void applier_core::finish_front() {
     drop_old_fork();
   }
   work_.pop_front();
-  while (!held_.empty() && held_.begin()->first <= applied_)
+  while (!held_.empty() && held_.begin()->first <= applied_) {
+    held_bytes_ -= held_.begin()->second.block.payload.size();
     handle(std::move(held_.extract(held_.begin()).mapped()));
+  }
 }
 
 applied applier_core::report_applied(std::size_t bytes) const {
@@ -419,10 +421,11 @@ void applier_core::handle(answer_queries request) {
       work_.emplace_back(std::move(request));
     else
       work_.emplace_back(queries{std::move(request.block), std::move(request.who)});
-  } else if (held_.size() >= max_held_) {
+  } else if (held_.size() >= max_held_ || held_bytes_ >= max_held_bytes_) {
     out_.replies.push_back({request.who, refusal::busy});
   } else {
     wake_at(request.who.deadline);
+    held_bytes_ += request.block.payload.size();
     held_.emplace(request.at, request);
   }
 }
@@ -438,11 +441,15 @@ void applier_core::handle(held_due) {
   for (auto& [index, each] : held_) {
     if (each.who.deadline <= now_ && is_about_to_apply(index))
       each.who.deadline = now_ + std::chrono::milliseconds{100};
-    if (each.who.deadline <= now_)
+    if (each.who.deadline <= now_) {
+      held_bytes_ -= each.block.payload.size();
       out_.replies.push_back({each.who, refusal::not_ready});
-    else
+    } else {
       out_.held_due_at = std::min(each.who.deadline, out_.held_due_at.value_or(instant::max()));
+    }
   }
+  if (out_.held_due_at) // The pause grows with the walk, so that many deadlines cost no more time than a few.
+    out_.held_due_at = std::max(*out_.held_due_at, now_ + std::chrono::microseconds{2 * held_.size()});
   std::erase_if(held_, [this](const auto& each) { return each.second.who.deadline <= now_; });
   is_held_timer_set_ = !held_.empty();
   drop_old_fork();

@@ -79,6 +79,9 @@ public:
   /// Queries that are `grace` past their deadline are refused instead of executed. Nobody awaits them any more.
   void drop_overdue_queries(duration grace) { query_grace_ = grace; }
 
+  /// Refuses further reads while so many bytes of them wait for entries.
+  void limit_held_bytes(std::size_t most) { max_held_bytes_ = most; }
+
   /// The applier reports progress within long work. It sizes its calls so that each takes about `goal`.
   void report_progress(duration goal) { sizes_.emplace(call_sizes{call_size{goal}, call_size{goal}}); }
 
@@ -195,6 +198,8 @@ private:
   duration unreported_work_{};
   applier_progress progress_; ///< What that work has done.
   std::multimap<log_index, answer_queries> held_;
+  std::size_t held_bytes_ = 0;
+  std::size_t max_held_bytes_ = SIZE_MAX;
   bool is_held_timer_set_ = false;
   struct {
     instant began;

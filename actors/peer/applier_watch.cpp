@@ -26,7 +26,7 @@ void applier_watch::handle(const applier_progress& report) {
   progressed_at_ = peer_.now;
   peer_.is_hang_hidden = false;
   if (report.has_applied)
-    peer_.applied_at = peer_.now;
+    peer_.core.note_apply_progress(peer_.now);
   if (report.answers_probe)
     probes_.note_answer();
 }

@@ -197,6 +197,8 @@ next_role leader::handle(const follower_heard& report) {
     return {};
   auto& one = followers_.at(report.follower);
   if (report.times && report.sent_at >= one.sent_at) { // A reply that has waited for the disk has an old index.
+    if (one.applied && report.applied > one.applied)
+      one.applied_at = peer_.now;
     one.applied = report.applied;
     one.backlog.note_applied(report.applied.value_or(peer_.commit));
   }

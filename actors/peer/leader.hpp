@@ -29,6 +29,7 @@ struct follower_progress {
   std::uint64_t lease_round = 0;         ///< The newest read round with which it has promised a lease.
   std::optional<log_index> applied = {}; ///< By its newest reply. See `append_reply::applied`.
   apply_backlog backlog = {};            ///< Meaningful only while `applied` is known.
+  instant applied_at{};                  ///< When `applied` last rose.
 };
 
 /// Transfers of leadership are in leader_transfer.cpp, and changes of members in leader_members.cpp.
@@ -123,6 +124,7 @@ private:
     log_index index = {};
     bool has_passed = false; ///< One of the members has applied that index.
     bool is_over = false;
+    instant began{};
   };
   [[nodiscard]] bool has_applied(peer_id id, log_index index) const;
   [[nodiscard]] trial_result try_members(const change_request& request, const std::vector<peer_id>& members);

@@ -26,7 +26,7 @@ leader::trial_result leader::try_members(const change_request& request, const st
     const bool is_refused = !peer_.options.term_start_no_op || propose(single_entry(entry_kind::no_op));
     return is_refused ? peer_.commit : log_.last_accepted();
   });
-  const trial_result result{trial.index, has_any_applied(trial.index), peer_.now >= trial.due};
+  const trial_result result{trial.index, has_any_applied(trial.index), peer_.now >= trial.due, trial.began};
   if (result.has_passed)
     tried_ = trial.index;
   if (result.has_passed || result.is_over)
@@ -38,6 +38,8 @@ change_step leader::try_transfer(const change_request& request) {
   using kind = change_step::kind;
   if (auto why = why_not_hand_over(request.id); !why.empty())
     return {kind::refused, std::move(why)};
+  if (transfer_) // Clients wait already, so a further request joins it.
+    return {kind::done, hand_over(request.id)};
   std::vector<peer_id> successors;
   for (const auto& [id, one] : followers_)
     if ((request.id == nobody || id == request.id) && could_lead(id))
@@ -56,6 +58,8 @@ change_step leader::try_transfer(const change_request& request) {
 std::string leader::why_voter_stays(const change_request& request, const membership& next) {
   const auto id = request.id;
   const auto staying = next.ids().incoming;
+  if (peer_.history.newest().version == 0) // The next entry only names the founders.
+    return {};
   if (!peer_.members().is_voter(id) || std::ranges::count(staying, id) > 0 || TROUPE_MUTANT(removal_untried)
       || (id != peer_.self && (followers_.at(id).has_hung_up || !is_connected(followers_.at(id)))))
     return {};
@@ -64,7 +68,9 @@ std::string leader::why_voter_stays(const change_request& request, const members
     return {};
   if (peer_.commit < trial.index)
     return "a new entry has not committed in time; a change needs a majority of the voters";
-  if (trial.is_over && !has_applied(id, trial.index) && !TROUPE_MUTANT(hung_voter_stays))
+  const auto applied_at = id == peer_.self ? peer_.applied_at : followers_.at(id).applied_at;
+  const bool is_stuck = !has_applied(id, trial.index) && applied_at <= trial.began;
+  if (trial.is_over && is_stuck && !TROUPE_MUTANT(hung_voter_stays))
     return {};
   return "no voter but " + node_name(id) + " could serve now: their state machines are loading, hang, or are far "
       + "behind; see troupe status, and try again when one has caught up";

@@ -74,7 +74,6 @@ struct peer_context {
   state_copies copies = {};
   bool are_commands_resent = false;           ///< See `peer_core_parts`.
   std::function<bool()> is_service_busy = {}; ///< Likewise.
-  instant applied_at = now;                   ///< When the applier last finished entries, even a part of a portion.
   bool is_hang_hidden = false; ///< The leader's applier is stuck, and no entry gets past the scripts that wait for it.
 
   /// Returns the time that an entry would get now, as far as this peer knows.
@@ -85,7 +84,7 @@ struct peer_context {
     return clock.has_wall() && !clock.base() ? std::max(time, state.wall_time + clock.offset()) : time;
   }
 
-  [[nodiscard]] apply_progress own_progress() const { return {state.backlog.waited(now), applied_at}; }
+  [[nodiscard]] apply_progress own_progress() const { return {state.backlog.waited(now), state.applied_at}; }
 
   void emit(auto action) {
     out.actions.reserve(4);

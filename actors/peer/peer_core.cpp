@@ -20,6 +20,7 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
   peer_.are_commands_resent = parts.are_commands_resent;
   peer_.is_service_busy = parts.is_service_busy;
   peer_.copies.is_state_on_disk = parts.is_state_on_disk;
+  raft_.note_apply_progress(now);
   raft_.set_levels(levels_.state());
   if (has_feature(parts.levels.own.promised, feature::time_set_back))
     raft_.expect_time_offset();
@@ -309,6 +310,8 @@ void peer_core::handle(transfer_asked asked) {
   const auto why = raft_.is_leader() ? raft_.leadership()->why_not_hand_over(asked.to) : "this node does not lead";
   if (!why.empty())
     return peer_.emit(change_ended{asked.asker, {{change_result::kind::not_done, why}}});
+  if (asked.is_stopping)
+    trials_end_at_ = std::min(trials_end_at_, peer_.now + state_.options.times.election_timeout_min / 2);
   transfers_[asked.to].push_back(asked.asker);
   ask_for_changes();
 }
@@ -319,7 +322,9 @@ void peer_core::ask_for_transfers() {
   std::erase_if(transfers_, [this](const auto& each) {
     const change_request request{
         .what = change_request::kind::transfer, .id = each.first, .begun_with = state_.term().value()};
-    const auto step = raft_.is_leader() ? *run_raft(request).change : change_step{change_step::kind::done};
+    auto step = raft_.is_leader() ? *run_raft(request).change : change_step{change_step::kind::done};
+    if (step.what == change_step::kind::later && peer_.now >= trials_end_at_)
+      step = {change_step::kind::done, run_raft(hand_over{each.first}).why_not};
     if (step.what == change_step::kind::later)
       return false;
     for (const auto asker : each.second)
@@ -385,7 +390,7 @@ void peer_core::handle(applied report) {
   if (report.answers)
     session_.handle(std::move(*report.answers));
   if (report.up_to > state_.applied)
-    peer_.applied_at = peer_.now;
+    raft_.note_apply_progress(peer_.now);
   const auto level = std::max(level_in(report.level), levels().in_force); // A data group's level is in no entry.
   raft_.set_applied(report.up_to, has_feature(level, feature::time_set_back) ? report.time_offset : std::nullopt);
   agenda_.handle(report);
@@ -595,7 +600,7 @@ peer_state peer_core::describe(instant now) const {
   told.has_too_many_effects = told.is_leader && peer_.has_too_many_effects;
   told.lacks_room = lacks_room(now);
   told.apply_wait = state_.backlog.waited(now);
-  told.last_apply_ago = now - peer_.applied_at;
+  told.last_apply_ago = now - state_.applied_at;
   for (const auto& [id, noticed_at] : state_.rolled_back)
     told.rolled_back.push_back(id);
   return told;

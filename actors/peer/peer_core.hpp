@@ -49,6 +49,7 @@ struct change_asked {
 struct transfer_asked {
   std::uint64_t asker;
   peer_id to;
+  bool is_stopping = false;
 };
 
 /// Ends with `level_reply`.
@@ -201,6 +202,7 @@ private:
   /// An asker's forwards have this number plus its count.
   std::uint64_t change_numbers_ = requests_.start_of(number_range::changes_of_members);
   instant changes_due_{};
+  instant trials_end_at_ = instant::max(); ///< From then on, a node that stops hands over without a trial.
   std::map<peer_id, std::vector<std::uint64_t>> transfers_; ///< The askers that wait for each successor's trial.
   std::optional<std::uint64_t> reported_version_;           ///< The version of the last configuration that was emitted.
   std::uint64_t members_reported_ = 0;                      ///< How often that configuration was emitted.

@@ -43,6 +43,8 @@ public:
   void set_levels(const level_state& levels) { peer_.levels = levels; }
   /// Notes that the state machine has applied the log up to `index`.
   void set_applied(log_index index, std::optional<std::int64_t> time_offset);
+  /// Notes that the applier has finished entries.
+  void note_apply_progress(instant now) { peer_.applied_at = now; }
 
   [[nodiscard]] const raft_state& state() const { return peer_; }
   [[nodiscard]] const snapshot_receiver& receiver() const { return receiver_; }

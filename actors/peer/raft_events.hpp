@@ -78,6 +78,7 @@ struct restart_replicator {
 /// A peer replies after the successor's trial (`apply_trials`). As an event of `raft`, it needs no trial.
 struct hand_over {
   peer_id to;
+  bool is_stopping = false; ///< Another node leads soon in any case. So the transfer waits only briefly for a trial.
 };
 
 /// A line for the log. Cores never log: they return facts.

@@ -112,6 +112,7 @@ struct raft_state {
   instant began_at{};
   log_clock clock{self, options.times.election_timeout_max, options.wall_clock != nullptr};
   log_index applied;
+  instant applied_at{}; ///< When the applier last finished entries, even a part of a portion.
   apply_backlog backlog;
   /// The members whose rollback this peer has noticed as leader, and when. See `leader::note_rollback`.
   std::map<peer_id, instant> rolled_back;

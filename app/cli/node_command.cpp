@@ -3,7 +3,6 @@
 #include "actors/logging.hpp"
 #include "actors/loop/escaped_exception.hpp"
 #include "actors/loop/event_loop.hpp"
-#include "actors/peer/apply_trials.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/peer/handover_wait.hpp"
 #include "actors/running_node.hpp"
@@ -139,7 +138,7 @@ std::optional<peer_state> measure(const caf::scoped_actor& self, const auto& nod
 void hand_over_leadership(caf::actor_system& system, const peer_actor& peer, duration patience, handover_wait& wait) {
   caf::scoped_actor self{system};
   bool is_leaving = false;
-  self->request(peer, farewell + apply_trials::most_timeouts * patience, hand_over{nobody})
+  self->request(peer, farewell + patience, hand_over{nobody, true})
       .receive([&](const std::string& why_not) { is_leaving = why_not.empty(); }, [](const caf::error&) {});
   for (const auto until = std::chrono::steady_clock::now() + patience;
        is_leaving && std::chrono::steady_clock::now() < until + wait.extra();) {

@@ -1,4 +1,5 @@
 // What counts as an applier's progress, and how that moves deadlines and limits.
+#include "actors/applier/applier_core.hpp"
 #include "actors/applier/call_size.hpp"
 #include "actors/peer/applier_probes.hpp"
 #include "actors/port/batch_deadlines.hpp"
@@ -75,6 +76,16 @@ TEST_CASE("Calls begin small, and grow until one takes its time") {
   SUBCASE("a state machine that pays for each call") {
     CHECK(sizes_of(size, now, 20, 700ms, 1us).back() == 256);
   }
+  SUBCASE("one whose calls take longer than the goal") {
+    CHECK(sizes_of(size, now, 10, 1600ms, 1us).back() == 256);
+  }
+  SUBCASE("one whose disk becomes that slow under load") {
+    CHECK(sizes_of(size, now, 6, 0s, 10us).back() == 256);
+    CHECK(sizes_of(size, now, 6, 1600ms, 10us).back() == 256);
+  }
+  SUBCASE("commands that are too costly for a doubled call") {
+    CHECK(sizes_of(size, now, 3, 0s, 1700ms) == sizes{1, 1, 1});
+  }
   SUBCASE("a pause ends the memory of cheap commands") {
     CHECK(sizes_of(size, now, 6, 0s, 1us) == sizes{1, 4, 16, 64, 256, 256});
     CHECK(size.next(now + 1s) == 1);
@@ -115,6 +126,33 @@ TEST_CASE_FIXTURE(probing_peer, "Reads keep their place in the limits until the 
   SUBCASE("by bytes") {
     check(9990, 100);
   }
+}
+
+TEST_CASE("Reads that wait for entries are bounded in bytes, and their deadlines share their timers") {
+  constexpr int count = 20'000;
+  applier_core core{peer_id{1}, {}, std::make_shared<empty_machine>(), 2 * count, 1};
+  const auto block = single_entry(entry_kind::command, std::string(100, 'q'));
+  core.limit_held_bytes(count * block.payload.size());
+  const auto read = [&](instant deadline) {
+    answer_queries request{log_index{1}, {}, block};
+    request.who.deadline = deadline;
+    return core.step(std::move(request), began);
+  };
+  auto due = read(began + 1s).held_due_at;
+  for (int i = 1; i < count; ++i)
+    REQUIRE(read(began + 1s + i * 10us).replies.empty());
+  CHECK(std::get<refusal>(read(began + 1s).replies.at(0).what) == refusal::busy);
+
+  int timers = 0;
+  std::size_t refused = 0;
+  for (; due && timers < 100; ++timers) {
+    const auto out = core.step(held_due{}, due.value());
+    refused += out.replies.size();
+    due = out.held_due_at;
+  }
+  CHECK(timers < 100);
+  CHECK(refused == count);
+  CHECK(read(began + 1s).replies.empty());
 }
 
 TEST_CASE("A forwarded command gets more time only for progress ahead of it") {

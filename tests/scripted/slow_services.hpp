@@ -40,6 +40,8 @@ public:
     hang_at_leader();
     hang_at_follower();
     read_behind_hung_applier();
+    keep_busy_server();
+    stop_among_hung();
     remove_last_server();
   }
 
@@ -120,6 +122,40 @@ private:
     *count = 0;
     read();
     expect(*count == 10 * most_reads, "reads are refused though the applier works");
+  }
+
+  // The leader works through an import, and so does not reach the trial's entry either.
+  void keep_busy_server() {
+    const auto busy = leader();
+    for (int i = 0; i < servers(); ++i)
+      if (i != busy)
+        hang(i);
+    cost_ = timeout / 2;
+    for (int i = 0; i < 40; ++i)
+      runtime_.post<start_reply>(node(busy).peer(), start{shared_bytes{"row"}});
+    const auto reply =
+        runtime_.post<change_outcome>(node(busy).peer(), change_request{change_request::kind::remove, ids_[busy]});
+    sleep(25 * timeout);
+    expect(reply->value().result.what != change_result::kind::done, "L26: the last voter that works is removed");
+    cost_ = {};
+    release_all();
+  }
+
+  void stop_among_hung() {
+    const auto stopping = leader();
+    for (int i = 0; i < servers(); ++i)
+      if (i != stopping)
+        hang(i);
+    const auto reply = runtime_.post<std::string>(node(stopping).peer(), hand_over{nobody, true});
+    sleep(timeout);
+    expect(*reply == "" && leader() != stopping, "a leader that stops does not hand over to a voter that lags");
+    release_all();
+  }
+
+  void release_all() {
+    for (int i = 0; i < servers(); ++i)
+      runtime_.release(node(i).service());
+    sleep(4 * timeout);
   }
 
   void remove_last_server() {
