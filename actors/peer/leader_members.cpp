@@ -46,7 +46,7 @@ change_step leader::change_members(const change_request& request) {
   if (request.what == change_request::kind::transfer) {
     // The request may come again, and must not depose the successor.
     const bool is_done = request.id == nobody ? request.begun_with < peer_.term().value() : request.id == peer_.self;
-    const auto step = is_done ? change_step{kind::done} : try_transfer(request);
+    auto step = is_done ? change_step{kind::done} : try_transfer(request);
     if (step.what == kind::refused)
       peer_.warn("event=handover_refused why=\"", step.why, "\"");
     return step;

@@ -58,7 +58,7 @@ change_step leader::try_transfer(const change_request& request) {
 std::string leader::why_voter_stays(const change_request& request, const membership& next) {
   const auto id = request.id;
   const auto staying = next.ids().incoming;
-  if (peer_.history.newest().version == 0) // The next entry only names the founders.
+  if (peer_.history.newest().version == 1 && tried_ > log_index{}) // It was tried before the founders' entry.
     return {};
   if (!peer_.members().is_voter(id) || std::ranges::count(staying, id) > 0 || TROUPE_MUTANT(removal_untried)
       || (id != peer_.self && (followers_.at(id).has_hung_up || !is_connected(followers_.at(id)))))

@@ -130,7 +130,7 @@ TEST_CASE_FIXTURE(probing_peer, "Reads keep their place in the limits until the 
 
 TEST_CASE("Reads that wait for entries are bounded in bytes, and their deadlines share their timers") {
   constexpr int count = 20'000;
-  applier_core core{peer_id{1}, {}, std::make_shared<empty_machine>(), 2 * count, 1};
+  applier_core core{peer_id{1}, {}, std::make_shared<empty_machine>(), std::size_t{2} * count, 1};
   const auto block = single_entry(entry_kind::command, std::string(100, 'q'));
   core.limit_held_bytes(count * block.payload.size());
   const auto read = [&](instant deadline) {

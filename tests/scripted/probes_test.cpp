@@ -46,7 +46,7 @@ struct probed_service {
   log_index applied_up_to;
   caf::actor helper = runtime.system().spawn([](caf::event_based_actor* self) -> caf::behavior {
     return {[self](caf::get_atom) {
-      const auto reply = self->make_response_promise();
+      auto reply = self->make_response_promise();
       self->delayed_send(self, 1min, caf::ok_atom_v);
       self->become([reply](caf::ok_atom) { caf::response_promise{reply}.deliver(1); });
       return reply;

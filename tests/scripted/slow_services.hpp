@@ -136,7 +136,7 @@ private:
     const auto reply =
         runtime_.post<change_outcome>(node(busy).peer(), change_request{change_request::kind::remove, ids_[busy]});
     sleep(25 * timeout);
-    expect(reply->value().result.what != change_result::kind::done, "L26: the last voter that works is removed");
+    expect(reply->value().result.what == change_result::kind::not_done, "L26: the last voter that works is removed");
     cost_ = {};
     release_all();
   }
