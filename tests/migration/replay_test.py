@@ -14,14 +14,14 @@ RELEASED = pathlib.Path(__file__).resolve().parent.parent / "released"
 OF_0_4, OF_0_7 = RELEASED / "b1b3121b/replays.tar.gz", RELEASED / "0c384e42/library.tar.gz"
 
 
-def unpack(case, name, archive):
+def unpack(case, name, archive=OF_0_4):
     subprocess.run(["tar", "-xzf", archive, "-C", case.folder, name], check=True)
     return case.folder / name
 
 
 def replay_servers(case, name):
     """The nodes get no limit, so all refusals and evictions come from the log."""
-    stored = (unpack(case, name, OF_0_4) / "contents.txt").read_text().splitlines()
+    stored = (unpack(case, name) / "contents.txt").read_text().splitlines()
     nodes = start_servers(case, name)
     for each in nodes:
         case.assertEqual(listing(each), stored)
