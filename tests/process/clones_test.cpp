@@ -39,6 +39,33 @@ struct drilled_cluster : growing_cluster {
   bool has_logged(std::uint64_t id, const std::string& text) {
     return contents(node(id).log).find(text) != std::string::npos;
   }
+
+  /// Ends the real nodes 1 and 2, and waits until node 3 has warned and taken the clone for node 2. Then ends the rest.
+  /// Node 3 may end earlier by itself, because the clones' leader would overwrite entries that it has committed.
+  void let_clones_take_over() {
+    for (const std::uint64_t id : {1, 2})
+      node(id).process.reset();
+    const auto move =
+        "event=move_believed peer=2 from=\"" + to_string(node(2).peer) + "\" to=\"" + to_string(node(5).peer) + '"';
+    const auto has_linked_clone = [&] {
+      if (node(3).process->ended()) {
+        node(3).process.reset();
+        start(peer_id{3});
+      }
+      return has_logged(3, "event=link_up peer=2 boot=2");
+    };
+    REQUIRE_MESSAGE(comes_true(has_linked_clone), log_tails());
+    CHECK_MESSAGE(has_logged(3, move), log_tails());
+    for (const std::uint64_t id : {3, 4, 5})
+      node(id).process.reset();
+  }
+
+  /// Only node 3 knows of the clone. So the real node 2 is refused only while node 3 runs.
+  void require_remedy() {
+    start(peer_id{3});
+    require_end(run_to_end(cluster.flags(node(2))), 5, "run troupe recover on the real ones");
+    node(3).process.reset();
+  }
 };
 
 } // namespace
@@ -56,15 +83,8 @@ TEST_CASE("clones that have moved do not take the place of a real node that rest
 TEST_CASE("a node without a leader warns that it follows clones, and the real node's remedy loses nothing") {
   drilled_cluster all{quick_elections()};
   all.set(peer_id{1}, "last", "write");
-  for (const std::uint64_t id : {1, 2})
-    all.node(id).process.reset();
-  const auto move = "event=move_believed peer=2 from=\"" + to_string(all.node(2).peer) + "\" to=\""
-      + to_string(all.node(5).peer) + '"';
-  REQUIRE_MESSAGE(comes_true([&] { return all.has_logged(3, move); }), all.log_tails());
-  REQUIRE(comes_true([&] { return all.has_logged(3, "event=link_up peer=2 boot=2"); }));
-  require_end(run_to_end(all.cluster.flags(all.node(2))), 5, "run troupe recover on the real ones");
-  for (const std::uint64_t id : {3, 4, 5})
-    all.node(id).process.reset();
+  all.let_clones_take_over();
+  all.require_remedy();
 
   real_cluster next{3};
   std::vector<std::string> recover{"recover", all.node(1).data_directory, all.node(2).data_directory};
@@ -74,6 +94,22 @@ TEST_CASE("a node without a leader warns that it follows clones, and the real no
   next.start_all();
   CHECK(next.get(peer_id{3}, "who") == "real");
   CHECK(next.get(peer_id{3}, "last") == "write");
+}
+
+TEST_CASE("with shards, the remedy of a node whose place a clone has taken loses nothing either") {
+  drilled_cluster all{quick_elections({"--sharded"})};
+  all.set(peer_id{1}, "last", "write");
+  all.let_clones_take_over();
+  all.require_remedy();
+
+  const std::string file = all.scratch / "recovered.rdb";
+  require_end(run_to_end({"recover", "--to-backup", file, all.node(1).data_directory, all.node(2).data_directory}), 0);
+  real_cluster next{1};
+  next.start_all();
+  next.await_level();
+  require_end(run_to_end({"restore", file, "--at", to_string(next.doors().front())}), 0);
+  CHECK(next.get(peer_id{1}, "who") == "real");
+  CHECK(next.get(peer_id{1}, "last") == "write");
 }
 
 } // namespace troupe::clones_test
