@@ -19,11 +19,23 @@ sigset_t signal_set_of(std::initializer_list<int> signals) {
   return all;
 }
 
+void block_write_signals(sigset_t* mask_before) {
+  const auto both = signal_set_of({SIGPIPE, SIGXFSZ});
+  ::pthread_sigmask(SIG_BLOCK, &both, mask_before);
+}
+
+thread_local bool is_thread_covered = false;
+
 } // namespace
 
+void write_signal_guard::cover_this_thread() {
+  block_write_signals(nullptr);
+  is_thread_covered = true;
+}
+
 write_signal_guard::write_signal_guard() {
-  const auto both = signal_set_of({SIGPIPE, SIGXFSZ});
-  ::pthread_sigmask(SIG_BLOCK, &both, &mask_before_);
+  if (!is_thread_covered)
+    block_write_signals(&mask_before_);
   errno = 0;
 }
 
@@ -34,7 +46,8 @@ write_signal_guard::~write_signal_guard() {
     const timespec at_once{};
     ::sigtimedwait(&sent, nullptr, &at_once);
   }
-  ::pthread_sigmask(SIG_SETMASK, &mask_before_, nullptr);
+  if (!is_thread_covered)
+    ::pthread_sigmask(SIG_SETMASK, &mask_before_, nullptr);
   errno = number;
 }
 

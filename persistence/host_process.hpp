@@ -19,6 +19,9 @@ public:
   write_signal_guard(const write_signal_guard&) = delete;
   write_signal_guard& operator=(const write_signal_guard&) = delete;
 
+  /// Blocks both until this thread ends, so that its guards need no system call. Only for a thread of Troupe's own.
+  static void cover_this_thread();
+
 private:
   sigset_t mask_before_{};
 };
