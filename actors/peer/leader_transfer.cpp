@@ -38,8 +38,8 @@ peer_id leader::successor(peer_id wanted, bool needs_all_entries) const {
 
 next_role leader::yield_if_full() {
   const auto next = peer_.room.is_full ? successor(nobody) : nobody;
-  if (next == nobody)
-    return {};
+  if (next == nobody || (lags_in_apply(next) && !lags_in_apply(successor(nobody, false))))
+    return {}; // The next tick looks again.
   peer_.warn(is_resource_limit(peer_.room.cause) ? "event=step_down reason=resource_limit heir="
                                                  : "event=step_down reason=disk_full heir=",
              next, " cause=", std::string{name_of(peer_.room.cause)});

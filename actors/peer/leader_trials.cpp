@@ -16,6 +16,7 @@ bool leader::has_applied(peer_id id, log_index index) const {
 }
 
 // Where no entry may be appended, the commit index must do.
+// Only a refusal ends a trial early. So one trial covers both the founders' entry and the removal that follows it.
 leader::trial_result leader::try_members(const change_request& request, const std::vector<peer_id>& members) {
   const auto has_any_applied = [&](log_index index) {
     return std::ranges::any_of(members, [&](peer_id id) { return has_applied(id, index); });
@@ -28,9 +29,7 @@ leader::trial_result leader::try_members(const change_request& request, const st
   });
   const trial_result result{trial.index, has_any_applied(trial.index), peer_.now >= trial.due, trial.began};
   if (result.has_passed)
-    tried_ = trial.index;
-  if (result.has_passed || result.is_over)
-    trials_.end(request);
+    tried_ = std::max(tried_, trial.index);
   return result;
 }
 
@@ -38,8 +37,6 @@ change_step leader::try_transfer(const change_request& request) {
   using kind = change_step::kind;
   if (auto why = why_not_hand_over(request.id); !why.empty())
     return {kind::refused, std::move(why)};
-  if (transfer_) // Clients wait already, so a further request joins it.
-    return {kind::done, hand_over(request.id)};
   std::vector<peer_id> successors;
   for (const auto& [id, one] : followers_)
     if ((request.id == nobody || id == request.id) && could_lead(id))
@@ -47,6 +44,8 @@ change_step leader::try_transfer(const change_request& request) {
   const auto trial = try_members(request, successors);
   if (trial.has_passed || TROUPE_MUTANT(successor_untried))
     return {kind::done, hand_over(request.id)};
+  if (trial.is_over)
+    trials_.end(request);
   const auto who = request.id == nobody ? "no other voting member could" : node_name(request.id) + " could not";
   const auto* cause = peer_.commit < trial.index ? "a new entry has not committed in time"
       : request.id == nobody                     ? "their state machines hang, or are far behind"
@@ -58,20 +57,19 @@ change_step leader::try_transfer(const change_request& request) {
 std::string leader::why_voter_stays(const change_request& request, const membership& next) {
   const auto id = request.id;
   const auto staying = next.ids().incoming;
-  if (peer_.history.newest().version == 1 && tried_ > log_index{}) // It was tried before the founders' entry.
-    return {};
   if (!peer_.members().is_voter(id) || std::ranges::count(staying, id) > 0 || TROUPE_MUTANT(removal_untried)
       || (id != peer_.self && (followers_.at(id).has_hung_up || !is_connected(followers_.at(id)))))
     return {};
   const auto trial = try_members(request, {staying.begin(), staying.end()});
-  if (trial.has_passed)
-    return {};
-  if (peer_.commit < trial.index)
-    return "a new entry has not committed in time; a change needs a majority of the voters";
+  const bool has_committed = peer_.commit >= trial.index;
   const auto applied_at = id == peer_.self ? peer_.applied_at : followers_.at(id).applied_at;
-  const bool is_stuck = !has_applied(id, trial.index) && applied_at <= trial.began;
-  if (trial.is_over && is_stuck && !TROUPE_MUTANT(hung_voter_stays))
+  const bool is_stuck = has_committed && !has_applied(id, trial.index) && applied_at <= trial.began;
+  if (trial.has_passed || (trial.is_over && is_stuck && !TROUPE_MUTANT(hung_voter_stays)))
     return {};
+  if (trial.is_over)
+    trials_.end(request);
+  if (!has_committed)
+    return "a new entry has not committed in time; a change needs a majority of the voters";
   return "no voter but " + node_name(id) + " could serve now: their state machines are loading, hang, or are far "
       + "behind; see troupe status, and try again when one has caught up";
 }

@@ -3,6 +3,9 @@
 #include "messages/link_codec.hpp"
 #include "tests/cores/lone_peer.hpp"
 
+#include <map>
+#include <set>
+
 namespace troupe::test::slow_parts_test {
 
 namespace {
@@ -358,6 +361,101 @@ TEST_CASE_FIXTURE(led_group, "A transfer to a follower whose applier hangs is re
   }
   CHECK(peer.hears(hand_over{peer_id{2}}).why_not.ends_with("its state machine hangs, or is far behind"));
   CHECK(peer.hears(hand_over{peer_id{3}}).why_not.empty());
+}
+
+/// Each member stores all entries. It applies the committed ones, unless it is `hung`.
+struct tried_group : led_group {
+  std::set<std::uint64_t> hung;
+  std::map<std::uint64_t, std::uint64_t> applied;
+
+  tried_group() {
+    for (const std::uint64_t id : {2, 3}) {
+      append_reply reply;
+      reply.about = {{}, peer_id{id}, peer_id{1}, peer.state().term()};
+      reply.incarnation = 1;
+      REQUIRE(peer.admits(reply));
+    }
+  }
+
+  void runs_for(duration span) {
+    for (const auto until = peer.now() + span; peer.now() < until; peer.wait(50ms)) {
+      peer.flushes();
+      peer.disk_catches_up();
+      for (const std::uint64_t id : {2, 3}) {
+        if (!hung.contains(id))
+          applied[id] = peer.commit();
+        replies(id, peer.last(), applied[id]);
+      }
+      if (!hung.contains(1))
+        peer.core().set_applied(log_index{peer.commit()}, std::nullopt);
+    }
+  }
+
+  /// Repeats the request, as a node does, for `span` at most. Returns the first answer that is not `later`.
+  change_step requests(change_request::kind what, std::uint64_t id, duration span = 5s) {
+    const change_request request{.what = what, .id = peer_id{id}, .begun_with = peer.term()};
+    for (const auto until = peer.now() + span;; runs_for(50ms))
+      if (auto step = peer.hears(request).change.value(); step.what != change_step::kind::later || peer.now() >= until)
+        return step;
+  }
+
+  [[nodiscard]] bool has_asked_to_lead(std::uint64_t id) const {
+    return std::ranges::any_of(peer.said_now(), [&](const peer_message& each) {
+      return std::holds_alternative<timeout_now>(each) && about(each).to == peer_id{id};
+    });
+  }
+};
+
+TEST_CASE_FIXTURE(tried_group, "A transfer waits for the one under way, and then has a trial of its own") {
+  runs_for(100ms);
+  REQUIRE(requests(change_request::kind::transfer, 2).what == change_step::kind::done);
+  runs_for(200ms);
+  REQUIRE(has_asked_to_lead(2)); // It never stands.
+  hung = {3};
+  CHECK(requests(change_request::kind::transfer, 3, 10s).why.ends_with("its state machine hangs, or is far behind"));
+  CHECK_FALSE(has_asked_to_lead(3));
+}
+
+TEST_CASE_FIXTURE(tried_group, "A removal does not rely on the trial of another request") {
+  runs_for(100ms);
+  REQUIRE(requests(change_request::kind::remove, 3).members.version == 1); // That entry only names the founders.
+  runs_for(200ms);
+  hung = {2, 3};
+  CHECK(requests(change_request::kind::remove, 1).why.starts_with("no voter but node 1 could serve now"));
+  CHECK(peer.state().history.newest().version == 1);
+}
+
+TEST_CASE_FIXTURE(tried_group, "A removal's trial holds for the entry of the founders and for the next") {
+  runs_for(100ms);
+  SUBCASE("a remaining voter has passed it") {}
+  SUBCASE("the leaving voter has failed it") {
+    hung = {1, 2, 3};
+  }
+  REQUIRE(requests(change_request::kind::remove, 3).members.version == 1);
+  const auto founders_entry = peer.last();
+  CHECK(requests(change_request::kind::remove, 3, 200ms).members.version == 2);
+  CHECK(peer.last() == founders_entry + 1);
+}
+
+TEST_CASE_FIXTURE(tried_group, "A leader with a full disk waits for a successor that does not lag") {
+  runs_for(100ms);
+  hung = {2};
+  SUBCASE("there is one") {}
+  SUBCASE("there is none") {
+    hung = {2, 3};
+  }
+  REQUIRE(peer.proposes("x").first);
+  runs_for(1s);
+  REQUIRE(peer.proposes("y").first);
+  peer.disk_catches_up();
+  replies(2, peer.last(), applied[2]);
+  peer.hears(disk_room{true});
+  REQUIRE(has_asked_to_lead(2) == hung.contains(3));
+  if (hung.contains(3))
+    return;
+  replies(3, peer.last(), peer.last());
+  peer.wait(100ms);
+  CHECK(has_asked_to_lead(3));
 }
 
 // -- rollbacks -------------------------------------------------------------------------------------------------------
