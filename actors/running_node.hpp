@@ -54,7 +54,8 @@ struct node_options {
   /// Makes the node sharded. `cluster` must then be a `name_with_shards`, and `max_feature_level` at least 2.
   std::optional<sharding::setup> shards;
   /// Receives the commands in place of a state machine. The peer may then stop before its node.
-  service_actor service;
+  caf::actor service;
+  bool takes_batches = false; ///< `service` is a `batch_service_actor`, and otherwise a `service_actor`.
 };
 
 /// Reads the files, and checks that the other nodes would take them for this node's. Null if there are none and `tls`

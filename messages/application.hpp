@@ -57,9 +57,8 @@ struct applied {
   duration hashing_took{};                     ///< The part of `took` that `state_machine::state_hash` took.
 };
 
-/// The applier has finished some work that no `applied` reports.
+/// The applier has finished some work. Entries that no `applied` reports yet show in its `finished_index`.
 struct applier_progress {
-  bool has_applied = false;   ///< Entries were part of that work.
   bool answers_probe = false; ///< It has reached the `applier_probe`.
 };
 

@@ -27,39 +27,11 @@ answer_list answer_with(log_index index) {
   return one;
 }
 
-/// A service may keep a command for long, and would so keep the whole batch. The copy takes one allocation.
-shared_bytes copy_of(std::string_view bytes) {
-  const auto owner = std::make_shared_for_overwrite<char[]>(bytes.size() + 1); // NOLINT(*-avoid-c-arrays)
-  *std::ranges::copy(bytes, owner.get()).out = '\0'; // Services may rely on it, as on that of a string.
-  return {owner, {owner.get(), bytes.size()}};
-}
-
 } // namespace
-
-/// The state machine of a peer that has a service. It collects the messages for that service, and answers nothing.
-class applier_core::service_machine final : public state_machine {
-public:
-  explicit service_machine(peer_id of) : self{of} {}
-
-  std::size_t apply(std::span<const command> commands, answer_list& answers) override {
-    for (const auto& each : commands) {
-      gathered.emplace_back(applied_command{self, each.index, each.term, copy_of(each.content)});
-      answers.add({});
-    }
-    return commands.size();
-  }
-  void query(std::string_view, answer_list& answers) override { answers.add({}); }
-  std::unique_ptr<state_view> save() override { return view_of({}); } // The service offers snapshots by itself.
-  void load(chunk_source& chunks) override { loaded = shared_bytes{read_all(chunks)}; }
-
-  peer_id self;
-  decltype(applier_output::to_service) gathered;
-  shared_bytes loaded;
-};
 
 applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_machine> machine, std::size_t max_held,
                            versioned_level supported, std::optional<checkpoints> on_disk)
-    : group_{group}, service_{machine ? nullptr : std::make_shared<service_machine>(self)},
+    : group_{group}, service_{machine ? nullptr : std::make_shared<service_feed>(self)},
       machine_{machine ? std::move(machine) : service_}, max_held_{max_held}, supported_{supported}, on_disk_{std::move(
                                                                                                          on_disk)} {
   if (!on_disk_)
@@ -88,7 +60,6 @@ void applier_core::note_end(applier_output& out, instant now) {
   if (sizes_ && !service_ && called_with_ > 0)
     (was_applying_ ? sizes_->commands : sizes_->queries).note_call(std::exchange(called_with_, 0), now_, now);
   unreported_work_ += now - now_;
-  progress_.has_applied = progress_.has_applied || (was_applying_ && !service_);
   if (std::exchange(was_applying_, false))
     applying_ += now - now_;
   if (std::exchange(was_hashing_, false))
@@ -98,11 +69,10 @@ void applier_core::note_end(applier_output& out, instant now) {
       report->took = std::exchange(applying_, {});
       report->hashing_took = std::exchange(hashing_, {});
       unreported_work_ = {};
-      progress_ = {};
     }
   if (sizes_ && unreported_work_ >= time_slice) {
     unreported_work_ = {};
-    out.to_peer.emplace_back(std::exchange(progress_, {}));
+    out.to_peer.emplace_back(applier_progress{});
   }
 }
 
@@ -158,8 +128,10 @@ void applier_core::advance(entries& batch) {
   if (batch.is_done() && !hash_entry_ && out_.failure.empty()) {
     pass_time(batch);
     finish_front();
-  } else if (service_ && service_->gathered.size() >= size_of_call(&call_sizes::commands)) {
+  } else if (service_ && service_->count_gathered() >= size_of_call(&call_sizes::commands)) {
     deliver_gathered();
+  } else if (!service_ && !batch.is_done()) { // A state machine need not use `end_answer`.
+    finished_->raise(batch.next_index().before());
   }
 }
 
@@ -198,7 +170,7 @@ void applier_core::apply_commands(entries& batch) {
   const bool is_own = next.what == verdict::next && next.id == own_.id && next.first + next.count > own_.first;
   std::size_t most = next.count;
   if (const auto size = size_of_call(&call_sizes::commands); runs)
-    most = std::min(most, size - std::min(size - 1, service_ ? service_->gathered.size() : 0));
+    most = std::min(most, size - std::min(size - 1, service_ ? service_->count_gathered() : 0));
   if (agenda_ != nullptr && !TROUPE_MUTANT(command_overtakes_timer))
     most = std::min<std::size_t>(most, timed_.next() - batch.next_index());
   std::string whole;
@@ -220,7 +192,8 @@ void applier_core::apply_commands(entries& batch) {
   };
   const std::function<void(std::uint64_t)> listener = note_allocated;
   const allocation_watch allocated{listener};
-  auto portion = runs ? batch.advance(*machine_, level_, most, is_own) : batch.skip(most);
+  const progress_mark before{service_ ? nullptr : finished_, batch.next_index().before()};
+  auto portion = runs ? batch.advance(*machine_, level_, most, is_own, before) : batch.skip(most);
   note_allocated(allocated.unreported_bytes());
   sessions_.pass(next, portion.commands);
   called_with_ = runs ? portion.commands : 0;
@@ -246,7 +219,7 @@ void applier_core::execute(const entry_view& entry) {
     raise_level(entry);
   else if (entry.kind == entry_kind::time_offset)
     set_time_back(entry);
-  else if (entry.kind == entry_kind::piece)
+  else if (entry.kind == entry_kind::piece && !service_) // A service's commands must lie in the log's bytes.
     pieces_.add(batch_of(entry), entry);
   else if (entry.kind == entry_kind::mark)
     note_mark(entry);
@@ -322,26 +295,27 @@ void applier_core::set_time_back(const entry_view& entry) {
 }
 
 void applier_core::handle(service_done) {
-  handled_ = delivered_;
+  const auto handled = service_->note_handled();
+  finished_->raise(handled.last);
   const auto* batch = std::get_if<entries>(&work_.front());
   if (sizes_ && batch != nullptr)
-    sizes_->commands.note_call(called_with_, delivered_at_, now_);
+    sizes_->commands.note_call(handled.commands, handled.began, now_);
   if (batch == nullptr || (batch->is_done() && !hash_entry_))
     return finish_front();
   waits_ = false;
-  out_.to_peer.emplace_back(applier_progress{.has_applied = true});
+}
+
+void applier_core::deliver(service_delivery next) {
+  waits_ = true;
+  out_.to_service = std::move(next);
 }
 
 void applier_core::deliver_gathered() {
-  waits_ = true;
-  delivered_ = std::visit([](const auto& last) { return last.index; }, service_->gathered.back());
-  delivered_at_ = now_;
-  called_with_ = service_->gathered.size();
-  out_.to_service.swap(service_->gathered);
+  deliver(service_->take_commands(std::get<entries>(work_.front()).batches(), finished_, now_));
 }
 
 void applier_core::finish_front() {
-  if (service_ && !service_->gathered.empty())
+  if (service_ && service_->count_gathered() > 0)
     return deliver_gathered();
   waits_ = false;
   const auto* batch = std::get_if<entries>(&work_.front());
@@ -416,7 +390,7 @@ void applier_core::handle(answer_queries request) {
   if (request.at <= applied_ || TROUPE_MUTANT(reads_before_apply)
       || (request.is_barrier && TROUPE_MUTANT(barrier_before_delivery))) {
     if (request.is_barrier)
-      out_.replies.push_back({std::move(request.who), answer_with(service_ ? handled_ : applied_)});
+      out_.replies.push_back({std::move(request.who), answer_with(service_ ? service_->handled() : applied_)});
     else if (agenda_ != nullptr)
       work_.emplace_back(std::move(request));
     else
@@ -612,9 +586,8 @@ void applier_core::advance(const load_snapshot& request) {
     state_bytes_ = request.what.size_bytes;
   pieces_ = {};
   hashes_.clear();
-  if (const auto& at = request.what.at; service_)
-    service_->gathered.emplace_back(
-        installed_snapshot{service_->self, at.index, at.term, std::exchange(service_->loaded, {})});
+  if (service_)
+    return deliver(service_->take_snapshot(request.what.at, now_));
   finish_front();
 }
 

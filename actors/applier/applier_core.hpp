@@ -7,6 +7,7 @@
 #include "actors/applier/drop_pace.hpp"
 #include "actors/applier/effect_queue.hpp"
 #include "actors/applier/part_builder.hpp"
+#include "actors/applier/service_feed.hpp"
 #include "actors/applier/speculation_policy.hpp"
 #include "actors/applier/speculative_state.hpp"
 #include "actors/applier/view_guard.hpp"
@@ -31,16 +32,16 @@ struct applier_output {
   std::vector<
       std::variant<applied, state_view_taken, session_answers, evaluation_begun, entries_evaluated, applier_progress>>
       to_peer;
-  bool probes_service = false;            ///< `to_peer` is true only once the service is known not to hang.
-  std::optional<build_state> build;       ///< The disk worker answers with `state_built`.
-  std::shared_ptr<built_state> old_state; ///< To be freed elsewhere, because that takes time.
-  std::vector<std::variant<applied_command, installed_snapshot>> to_service; ///< `service_done` is to follow.
-  std::vector<visit_machines> visits; ///< The finished visits, in order of arrival.
-  bool yields = false;                ///< The applier yields its thread until `apply_due`.
-  std::optional<instant> held_due_at; ///< When to send `held_due`.
-  std::string failure;                ///< The log cannot be applied, and the node must end.
-  std::optional<effect_news> effects; ///< The reply to `ask_effects`.
-  std::optional<std::string> thrown;  ///< A query has thrown this text.
+  bool probes_service = false;                ///< `to_peer` is true only once the service is known not to hang.
+  std::optional<build_state> build;           ///< The disk worker answers with `state_built`.
+  std::shared_ptr<built_state> old_state;     ///< To be freed elsewhere, because that takes time.
+  std::optional<service_delivery> to_service; ///< `service_done` is to follow.
+  std::vector<visit_machines> visits;         ///< The finished visits, in order of arrival.
+  bool yields = false;                        ///< The applier yields its thread until `apply_due`.
+  std::optional<instant> held_due_at;         ///< When to send `held_due`.
+  std::string failure;                        ///< The log cannot be applied, and the node must end.
+  std::optional<effect_news> effects;         ///< The reply to `ask_effects`.
+  std::optional<std::string> thrown;          ///< A query has thrown this text.
 };
 
 class applier_core {
@@ -85,8 +86,10 @@ public:
   /// The applier reports progress within long work. It sizes its calls so that each takes about `goal`.
   void report_progress(duration goal) { sizes_.emplace(call_sizes{call_size{goal}, call_size{goal}}); }
 
+  /// `finished` is to show how far the state machine or service has come, also within a call.
+  void share_progress(std::shared_ptr<finished_index> finished) { finished_ = std::move(finished); }
+
 private:
-  class service_machine;
   using entries = entries_workload<awaiting>;
   using queries = query_workload<awaiting>;
   using work = std::variant<entries, queries, load_snapshot, take_state_view, evaluation_workload, answer_queries,
@@ -149,13 +152,14 @@ private:
   void set_time_back(const entry_view& entry);
   void compare_hashes(const entry_view& place);
   void fail(std::string why);
+  void deliver(service_delivery next);
   void deliver_gathered();
   void finish_front();
   void abandon_front(refusal for_queries);
   bool skip_to_newest_snapshot();
 
   group_id group_;
-  std::shared_ptr<service_machine> service_; ///< Null without a service.
+  std::shared_ptr<service_feed> service_; ///< Null without a service.
   std::shared_ptr<state_machine> machine_;
   agenda* agenda_ = machine_->effects_and_timers();                                 ///< May be null.
   const part_builder* builder_ = dynamic_cast<const part_builder*>(machine_.get()); ///< May be null.
@@ -181,8 +185,7 @@ private:
   state_built built_; ///< For the snapshot at the front of `work_`.
   log_index applied_;
   term_number applied_term_;
-  log_index handled_;               ///< The last command or snapshot that the service has handled.
-  log_index delivered_;             ///< The last one that it was sent.
+  std::shared_ptr<finished_index> finished_ = std::make_shared<finished_index>();
   std::uint64_t state_bytes_ = 0;   ///< The state's size, as last reported to the peer.
   bool was_applying_ = false;       ///< The last `work_on` has worked on entries.
   duration applying_{};             ///< Spent on entries since the last `applied`.
@@ -193,10 +196,8 @@ private:
   duration hashing_{};                   ///< Spent on that since the last `applied`.
   std::optional<duration> query_grace_;
   std::optional<call_sizes> sizes_;
-  std::size_t called_with_ = 0; ///< The operations of the last `work_on`, or the messages that the service is handling.
-  instant delivered_at_{};
+  std::size_t called_with_ = 0; ///< The operations of the last `work_on`.
   duration unreported_work_{};
-  applier_progress progress_; ///< What that work has done.
   std::multimap<log_index, answer_queries> held_;
   std::size_t held_bytes_ = 0;
   std::size_t max_held_bytes_ = SIZE_MAX;

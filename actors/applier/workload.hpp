@@ -108,8 +108,10 @@ public:
 
   /// Applies at most `most` commands at feature level `level`. With `is_awaited` their answers are needed in any case.
   [[nodiscard]] answered_portion<Who> advance(state_machine& machine, versioned_level level = 1,
-                                              std::size_t most = most_at_once, bool is_awaited = false) {
+                                              std::size_t most = most_at_once, bool is_awaited = false,
+                                              progress_mark before = {}) {
     auto portion = begin_portion();
+    portion.answers.progress = std::move(before);
     const auto commands = next_commands(most);
     portion.answers.ends.reserve(commands.size());
     is_awaited = is_awaited || portion.who != nullptr;
@@ -119,6 +121,7 @@ public:
       each.is_awaited = is_awaited;
     }
     const auto applied = machine.apply(commands, portion.answers);
+    portion.answers.progress = {};
     TROUPE_ASSERT(applied > 0 && applied <= commands.size() && applied == portion.answers.count(),
                   "a state machine answers each command it applies, once");
     end_portion(portion, applied);

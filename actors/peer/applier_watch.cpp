@@ -10,7 +10,12 @@ namespace troupe {
 
 // A pause of the whole process does not count against the applier.
 std::optional<raft_event::yield> applier_watch::tick(bool is_evaluating, duration late) {
-  const bool has_progressed = std::exchange(applied_, peer_.state.applied) != peer_.state.applied;
+  const bool has_finished = has_finished_more();
+  if (has_finished) {
+    finished_ = peer_.finished->get();
+    peer_.core.note_apply_progress(peer_.now);
+  }
+  const bool has_progressed = std::exchange(applied_, peer_.state.applied) != peer_.state.applied || has_finished;
   progressed_at_ = has_progressed || is_evaluating ? peer_.now : std::min(progressed_at_ + late, peer_.now);
   if (peer_.now - progressed_at_ >= peer_.state.options.times.election_timeout_min && applied_ >= peer_.state.commit)
     probes_.look();
@@ -25,10 +30,12 @@ std::optional<raft_event::yield> applier_watch::tick(bool is_evaluating, duratio
 void applier_watch::handle(const applier_progress& report) {
   progressed_at_ = peer_.now;
   peer_.is_hang_hidden = false;
-  if (report.has_applied)
-    peer_.core.note_apply_progress(peer_.now);
   if (report.answers_probe)
     probes_.note_answer();
+}
+
+bool applier_watch::has_finished_more() const {
+  return peer_.finished && peer_.finished->get() > std::max(finished_, peer_.state.applied);
 }
 
 duration applier_watch::stalled_for() const {

@@ -27,6 +27,8 @@ public:
   /// Returns whether the leader is to append a no-op after `tick`. Followers that apply it show that they are better.
   [[nodiscard]] bool needs_no_op() const;
   void handle(const applier_progress& report);
+  /// Returns whether the applier has finished entries that neither `applied` nor the last `tick` has shown.
+  [[nodiscard]] bool has_finished_more() const;
   /// Call it at the end of each step.
   void admit_requests() { probes_.admit_requests(); }
 
@@ -45,6 +47,7 @@ private:
 
   peer_context& peer_;
   log_index applied_;                 ///< As last seen.
+  log_index finished_;                ///< Likewise.
   instant progressed_at_ = peer_.now; ///< When the applier was last seen to finish anything.
   applier_probes probes_{peer_};
   log_throttle warnings_;

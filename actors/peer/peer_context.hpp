@@ -9,6 +9,7 @@
 #include "actors/requests/overtime.hpp"
 #include "messages/application.hpp"
 #include "messages/timer_slack.hpp"
+#include "troupe/batch_messages.hpp"
 
 namespace troupe {
 
@@ -55,6 +56,7 @@ using peer_action =
 struct peer_output {
   std::vector<peer_action> actions; ///< The actor executes them in this order.
   start_reply started = {};         ///< Answers `start`.
+  start_all_reply started_all = {}; ///< Answers `start_all`.
 };
 
 /// Most snapshots of a state on disk omit that state. Followers are sent only the others, which are made on demand.
@@ -72,8 +74,9 @@ struct peer_context {
   std::shared_ptr<const state_machine> machine = {}; ///< Only for `needs_evaluation`. May be null.
   bool has_too_many_effects = false;                 ///< See `peer_options::effect_bytes`.
   state_copies copies = {};
-  bool are_commands_resent = false;           ///< See `peer_core_parts`.
-  std::function<bool()> is_service_busy = {}; ///< Likewise.
+  bool are_commands_resent = false;                    ///< See `peer_core_parts`.
+  std::function<bool()> is_service_busy = {};          ///< Likewise.
+  std::shared_ptr<const finished_index> finished = {}; ///< Likewise.
   bool is_hang_hidden = false; ///< The leader's applier is stuck, and no entry gets past the scripts that wait for it.
 
   /// Returns the time that an entry would get now, as far as this peer knows.

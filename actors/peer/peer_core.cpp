@@ -19,6 +19,7 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
   peer_.machine = parts.machine;
   peer_.are_commands_resent = parts.are_commands_resent;
   peer_.is_service_busy = parts.is_service_busy;
+  peer_.finished = parts.finished;
   peer_.copies.is_state_on_disk = parts.is_state_on_disk;
   raft_.note_apply_progress(now);
   raft_.set_levels(levels_.state());
@@ -600,7 +601,7 @@ peer_state peer_core::describe(instant now) const {
   told.has_too_many_effects = told.is_leader && peer_.has_too_many_effects;
   told.lacks_room = lacks_room(now);
   told.apply_wait = state_.backlog.waited(now);
-  told.last_apply_ago = now - state_.applied_at;
+  told.last_apply_ago = applier_watch_.has_finished_more() ? duration::zero() : now - state_.applied_at;
   for (const auto& [id, noticed_at] : state_.rolled_back)
     told.rolled_back.push_back(id);
   return told;

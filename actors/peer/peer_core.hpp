@@ -31,6 +31,7 @@ struct peer_core_parts {
   bool snapshots_shorten_replay = false;      ///< Its store keeps snapshots, and a restart begins at the newest one.
   bool are_commands_resent = false;           ///< All senders try again after `no_leader`, as the routers of shards do.
   std::function<bool()> is_service_busy = {}; ///< Whether a service has work of any kind. Empty without a service.
+  std::shared_ptr<const finished_index> finished = {}; ///< How far the applier has come within its work. May be null.
 };
 
 /// That member is reached at a new address. The peer ignores members that have none.
@@ -126,6 +127,7 @@ private:
   void handle(barrier_asked asked);
   void handle(session_answers&& answers) { session_.handle(std::move(answers)); }
   void handle(const start& request) { peer_.out.started = requests_.handle(request); }
+  void handle(const start_all& request) { peer_.out.started_all = requests_.handle(request); }
   void handle(keep_operations event) { requests_.handle(event); }
   void handle(const forward& request);
   void answer_change(const awaiting& who, std::string_view request);

@@ -5,7 +5,9 @@
 #include "messages/wire.hpp"
 #include "troupe/assert.hpp"
 
+#include <algorithm>
 #include <random>
+#include <span>
 
 namespace troupe {
 
@@ -31,6 +33,29 @@ bool holds_requests(const state_machine& machine, const entry_block& block) {
     if (const auto entry = *next; entry.kind == entry_kind::command && machine.needs_evaluation(entry.content))
       return true;
   return false;
+}
+
+/// Returns the first commands that fit `most_bytes`, if each takes `overhead` more. The very first always fits.
+std::span<const shared_bytes> front_within(std::span<const shared_bytes> all, std::size_t most_bytes,
+                                           std::size_t overhead) {
+  std::size_t count = 0;
+  for (std::size_t bytes = 0; count < all.size(); ++count) {
+    bytes += overhead + all[count].size();
+    if (count > 0 && bytes > most_bytes)
+      break;
+  }
+  return all.first(count);
+}
+
+entry_block pack(std::span<const shared_bytes> commands) {
+  std::size_t bytes = 0;
+  for (const auto& each : commands)
+    bytes += entry_overhead_bytes + each.size();
+  entry_block_builder block;
+  block.payload().reserve(bytes);
+  for (const auto& each : commands)
+    block.add(entry_kind::command, each.view());
+  return block.take();
 }
 
 } // namespace
@@ -69,6 +94,34 @@ start_reply client_requests::handle(const start& request) {
       ? propose(single_entry(entry_kind::command, command))
       : propose(raft_event::gather{command}, block_size::of(command), /*is_numbered=*/false);
   return {why ? log_index{} : last_accepted(), peer_.state.term(), !why, why};
+}
+
+// All happens within one step, so no other entry comes between. After a refused block, single commands find the prefix.
+start_all_reply client_requests::handle(const start_all& request) {
+  const auto& limits = options_.limits;
+  const std::span all{request.commands};
+  auto rest = front_within(all.first(std::min(all.size(), start_all::most_commands)), start_all::most_bytes, 0);
+  // A block that is alone always fits `uncommitted_bytes`. So no block may be larger than that.
+  auto block_bytes = std::min({limits.request_bytes, limits.proposal_bytes, limits.uncommitted_bytes / 2});
+  if (!peer_.core.is_leader())
+    block_bytes = 0;
+  start_all_reply reply{{}, peer_.state.term()};
+  while (!rest.empty() && !reply.refused) {
+    const auto next = front_within(rest, block_bytes, entry_overhead_bytes);
+    const auto why = next.size() == 1 ? handle(start{next.front()}).refused : propose(pack(next));
+    if (!why) {
+      reply.count += next.size();
+      reply.first = last_accepted().next() - reply.count;
+      rest = rest.subspan(next.size());
+    } else if (next.size() > 1) {
+      block_bytes = 0;
+    } else {
+      reply.refused = why;
+    }
+  }
+  if (!reply.refused && reply.count < all.size())
+    reply.refused = refusal::busy;
+  return reply;
 }
 
 void client_requests::handle(client_batch batch) {

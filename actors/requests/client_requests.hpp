@@ -21,6 +21,7 @@ public:
   void begin() { led_until_ = led_until_ == instant{} ? peer_.now : led_until_; }
   void handle(keep_operations asked);
   [[nodiscard]] start_reply handle(const start& request);
+  [[nodiscard]] start_all_reply handle(const start_all& request);
   /// Of a client of this node.
   void handle(client_batch batch);
   /// Of a follower, which `batch.who` names. It is not forwarded again.

@@ -221,7 +221,7 @@ struct peer_state {
   duration apply_wait = {};
   /// At the leader: the followers that lack entries which they have acknowledged, as after a revert of their machine.
   std::vector<peer_id> rolled_back = {};
-  /// How long ago its state machine or service last finished entries. Unlike `applied`, it follows each call.
+  /// How long ago its state machine or service last finished entries. Unlike `applied`, it follows each command.
   duration last_apply_ago = {};
 
   TROUPE_RELEASED_FIELDS(id, role, term, is_leader, leader, commit, applied, last, log_start, snapshot, snapshot_bytes,
@@ -261,6 +261,9 @@ struct applied_command {
   log_index index;
   term_number term;
   shared_bytes command;
+  progress_mark progress = {}; ///< The end of the message shows the peer that the service makes progress.
+
+  TROUPE_RELEASED_FIELDS(peer, index, term, command)
 };
 
 /// A state that replaces everything delivered so far: the next command has a higher index. It comes in order with
@@ -323,4 +326,5 @@ struct outcome {
 
 TROUPE_BIND_RELEASED_FIELDS(submission_answered);
 TROUPE_BIND_RELEASED_FIELDS(start_reply);
+TROUPE_BIND_RELEASED_FIELDS(applied_command);
 TROUPE_BIND_RELEASED_FIELDS(peer_state);

@@ -9,6 +9,7 @@
 ///     Kill       send `stop_peer`, or destroy the `durable_peer`
 ///
 /// `controls_of(handle())` adds linearizable reads and news of the leadership.
+/// `starter_of(handle())` and a `batch_service_actor` move many commands with one message.
 #pragma once
 
 #include "troupe/actors.hpp"
@@ -30,6 +31,9 @@ public:
 
   /// See `make`.
   durable_peer(caf::actor_system& system, const node_config& config, const service_factory& factory);
+  template <spawns_batch_service Factory>
+  durable_peer(caf::actor_system& system, const node_config& config, Factory factory)
+      : durable_peer{with_batches(system, config, {}, std::move(factory))} {}
   /// Afterwards `other` may only be destroyed or assigned to.
   durable_peer(durable_peer&& other) noexcept;
   /// Stops the peer that this has owned, as the destructor does.
@@ -55,6 +59,11 @@ private:
   struct inside;
   explicit durable_peer(std::unique_ptr<inside> made);
   friend durable_peer make(caf::actor_system& system, const node_config& config, service_actor service);
+  template <class Service>
+  requires takes_batches<Service>
+  friend durable_peer make(caf::actor_system& system, const node_config& config, Service service);
+  static durable_peer with_batches(caf::actor_system& system, const node_config& config,
+                                   const batch_service_actor& service, const batch_service_factory& factory);
 
   std::unique_ptr<inside> inside_;
 };
@@ -70,9 +79,17 @@ private:
 /// whatever `config.max_feature_level` allows. `system` must outlive the result, and needs no middleman.
 [[nodiscard]] durable_peer make(caf::actor_system& system, const node_config& config, service_actor service);
 
+/// The same for a `batch_service_actor`, or a handle that extends it.
+template <class Service>
+requires takes_batches<Service>
+[[nodiscard]] durable_peer make(caf::actor_system& system, const node_config& config, Service service) {
+  return durable_peer::with_batches(system, config, std::move(service), nullptr);
+}
+
 /// The same for a service that knows its peer from its start. `scripted_cluster` takes the same factory.
 /// If this throws after the factory has run, that service gets an exit message.
-template <std::convertible_to<durable_peer::service_factory> Factory>
+template <class Factory>
+requires spawns_batch_service<Factory> || std::convertible_to<Factory, durable_peer::service_factory>
 [[nodiscard]] durable_peer make(caf::actor_system& system, const node_config& config, Factory factory) {
   return durable_peer{system, config, std::move(factory)};
 }

@@ -92,6 +92,11 @@ struct peer_parts {
   placements where = placements::workers();
   /// If empty, the reason goes to stderr and the process aborts.
   fatal_handler on_fatal;
+
+  /// In place of `machine` and `service`: a service that takes its commands in batches.
+  batch_service_actor batch_service = {};
+
+  TROUPE_RELEASED_FIELDS(self, group, members, options, others, store, disk, machine, service, where, on_fatal)
 };
 
 /// Makes a peer from the state in its store. The peer is fully built, but sends nothing until it gets `begin`.
@@ -131,3 +136,5 @@ struct port_options {
 [[nodiscard]] std::string misfit(const peer_options& options);
 
 } // namespace troupe
+
+TROUPE_BIND_RELEASED_FIELDS(peer_parts);

@@ -4,6 +4,7 @@
 
 #include "troupe/assert.hpp"
 #include "troupe/entry.hpp"
+#include "troupe/progress_mark.hpp"
 #include "troupe/released_fields.hpp"
 #include "troupe/shared_bytes.hpp"
 #include "troupe/types.hpp"
@@ -55,6 +56,7 @@ struct answer_list {
     shared_bytes bytes;
   };
   std::vector<shared_part> shared = {}; ///< In the order of their places.
+  progress_mark progress = {};          ///< The applier sets it. So each answer shows that a long `apply` goes on.
 
   [[nodiscard]] std::size_t count() const { return ends.size(); }
   /// An answer without its shared parts.
@@ -70,6 +72,7 @@ struct answer_list {
   void end_answer() {
     TROUPE_ASSERT(bytes.size() <= ~std::uint32_t{}, "answers of one list fit in 4 GiB");
     ends.push_back(static_cast<std::uint32_t>(bytes.size()));
+    progress.note_finished(ends.size());
   }
   void add(std::string_view answer) {
     bytes += answer;

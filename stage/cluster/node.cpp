@@ -1,23 +1,12 @@
 #include "stage/cluster/node.hpp"
 
+#include "actors/answering.hpp"
+#include "stage/cluster/service_player.hpp"
 #include "troupe/assert.hpp"
 
 namespace troupe {
 
 namespace {
-
-service_actor::behavior_type play_service(service_actor::pointer self,
-                                          std::function<void(const applied_command&)> on_command,
-                                          std::function<void(const installed_snapshot&)> on_snapshot,
-                                          std::function<service_actor()> next_service) {
-  const auto pass_on = [self, next_service](auto& message) -> caf::result<void> {
-    if (const auto next = next_service ? next_service() : service_actor{})
-      return self->delegate(next, std::move(message));
-    return caf::unit;
-  };
-  return {[on_command, pass_on](applied_command& command) { return on_command(command), pass_on(command); },
-          [on_snapshot, pass_on](installed_snapshot& snapshot) { return on_snapshot(snapshot), pass_on(snapshot); }};
-}
 
 /// Hands each command on to a service, for state machines that a story puts around it.
 class delivering_machine final : public state_machine {
@@ -72,21 +61,21 @@ void stage_node::start(const std::optional<membership>& known, const level_parts
 void stage_node::make(const std::optional<membership>& known, const level_parts& levels) {
   TROUPE_ASSERT(!alive(), "a node lives one life at a time");
   auto& [runtime, network, checker, self, group, members, options, disk, latency, chance, on_command, on_snapshot,
-         machine, on_end, shards, next_service] = parts_;
+         machine, on_end, shards, next_service, takes_batches] = parts_;
   network.open(self);
   checker.service_begins(self);
-  auto service = runtime.system().spawn(
-      play_service,
-      [id = self, &checker = checker, hears = on_command](const applied_command& command) {
-        checker.delivers(id, command.index, command.term, command.command.view());
-        hears(command);
-      },
-      [id = self, &checker = checker, hears = on_snapshot](const installed_snapshot& snapshot) {
-        checker.installs(id, snapshot.index);
-        if (hears)
-          hears(snapshot);
-      },
-      next_service);
+  service_hooks hooks{[id = self, &checker = checker, hears = on_command](const applied_command& command) {
+                        checker.delivers(id, command.index, command.term, command.command.view());
+                        hears(command);
+                      },
+                      [id = self, &checker = checker, hears = on_snapshot](const installed_snapshot& snapshot) {
+                        checker.installs(id, snapshot.index);
+                        if (hears)
+                          hears(snapshot);
+                      },
+                      next_service};
+  const auto service = takes_batches ? untyped(spawn_batch_player(runtime.system(), std::move(hooks), chance.fork()))
+                                     : untyped(spawn_service_player(runtime.system(), std::move(hooks)));
   auto store = std::make_shared<delayed_storage>(runtime, chance.fork(), latency, disk->open(), model_, valve_);
   peer_parts made_of;
   made_of.self = self;
@@ -99,9 +88,11 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
       made_of.others.emplace(other, network.link(self, other));
   made_of.store = store;
   if (machine)
-    made_of.machine = machine(std::make_shared<delivering_machine>(service, self));
+    made_of.machine = machine(std::make_shared<delivering_machine>(caf::actor_cast<service_actor>(service), self));
+  else if (takes_batches)
+    made_of.batch_service = caf::actor_cast<batch_service_actor>(service);
   else
-    made_of.service = service;
+    made_of.service = caf::actor_cast<service_actor>(service);
   made_of.where = placements::all_scheduled();
   made_of.on_fatal = [&runtime = runtime, id = self, hears = on_end](const std::string& why) {
     if (hears)

@@ -56,7 +56,9 @@ struct stage_node_parts {
   /// With it, the peer is that of group 0, and each start needs `known` members.
   std::optional<stage_shard_parts> shards = {};
   /// Returns a service that handles each command and snapshot behind the hooks above, and replies to the applier.
-  std::function<service_actor()> next_service = {};
+  std::function<caf::actor()> next_service = {};
+  /// The applier delivers `applied_commands`, and so `next_service` gets them. Not with `machine`.
+  bool takes_batches = false;
 };
 
 class stage_node {

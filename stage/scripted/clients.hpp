@@ -23,7 +23,7 @@ public:
   call_port(peer_id at, const node_port_actor& port, const caf::actor& sender, operation what, std::string content);
   /// Sends a request over the network. `find_service` returns the receiver when it arrives, or null.
   [[nodiscard]] std::shared_ptr<const scripted_call> call_service(peer_id at, caf::message request,
-                                                                  std::function<service_actor()> find_service);
+                                                                  std::function<caf::actor()> find_service);
 
   way_quality quality; ///< Of the ways between clients and services.
 

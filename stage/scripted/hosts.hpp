@@ -19,12 +19,13 @@ namespace troupe {
 
 class scripted_hosts : public scripted_group<packet_network> {
 public:
-  using factory = std::variant<scripted_cluster::machine_factory, scripted_cluster::service_factory>;
+  using factory =
+      std::variant<scripted_cluster::machine_factory, scripted_cluster::service_factory, batch_service_factory>;
 
   /// What runs beside a peer, for one life.
   struct host {
     std::shared_ptr<state_machine> machine;
-    service_actor service;
+    caf::actor service;
     node_port_actor port;
     caf::actor client; ///< The sender of requests, which a replicated actor may monitor.
     versioned_level level = 1;
@@ -54,7 +55,7 @@ public:
   [[nodiscard]] stage_node& node_of(peer_id id) { return node(server_of(id)); }
   /// Throws `std::logic_error` if the peer is down.
   [[nodiscard]] const host& running(peer_id id);
-  [[nodiscard]] bool has_services() const { return std::holds_alternative<scripted_cluster::service_factory>(make_); }
+  [[nodiscard]] bool has_services() const { return !std::holds_alternative<scripted_cluster::machine_factory>(make_); }
   /// Returns the commands that were applied up to `last`.
   [[nodiscard]] std::vector<std::string> commands_up_to(log_index last) const;
   [[nodiscard]] const std::vector<effect>& effects() const { return effects_; }
@@ -65,7 +66,7 @@ private:
   void start_service(peer_id id, host& made);
   void end_service(peer_id id, const caf::error& reason);
   void report_levels();
-  [[nodiscard]] service_actor service_of(peer_id id) const;
+  [[nodiscard]] caf::actor service_of(peer_id id) const;
   void apply(peer_id id, state_machine& machine, const command& what, answer_list& answers);
   void note_applied(peer_id id, log_index index, term_number term, std::string_view content);
 

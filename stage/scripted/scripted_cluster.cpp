@@ -139,6 +139,11 @@ scripted_cluster::scripted_cluster(service_factory factory, const scripted_optio
   impl_ = std::make_unique<impl>(std::move(factory), options);
 }
 
+scripted_cluster::scripted_cluster(const scripted_options& options, batch_service_factory factory) {
+  const logger_guard guard;
+  impl_ = std::make_unique<impl>(std::move(factory), options);
+}
+
 scripted_cluster::~scripted_cluster() = default;
 
 outcome scripted_cluster::submit(std::string command, peer_id at) {
