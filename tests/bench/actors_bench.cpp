@@ -1,6 +1,7 @@
-// The twin of library_bench for the two interfaces that CAF actors use. Each proposal is one command.
+// The twin of library_bench for the interfaces that CAF actors use. Only with `batches` has a proposal several
+// commands.
 //
-//     actors_bench make|replicated ID DIR FIRST-PORT      ID is 1, 2 or 3
+//     actors_bench make|batches|replicated ID DIR FIRST-PORT      ID is 1, 2 or 3
 #include "library_bench.hpp"
 #include "troupe/durable_peer.hpp"
 #include "troupe/replicated.hpp"
@@ -22,23 +23,27 @@ using seconds = std::chrono::duration<double>;
 /// Counts the commands of one run. Any thread may report to it.
 class load {
 public:
-  load(int under_way, seconds lasts) : lasts_{lasts}, under_way_{under_way} {
+  load(int entries, int under_way, seconds lasts)
+      : entries_{static_cast<std::size_t>(entries)}, lasts_{lasts}, under_way_{under_way} {
     command_.resize(bench::entry_bytes, 'x');
   }
+
+  /// Returns how many commands a proposal has.
+  [[nodiscard]] std::size_t entries() const { return entries_; }
 
   /// Returns this run's command, which differs from that of any other run.
   [[nodiscard]] const std::string& command() const { return command_; }
 
-  /// Counts an applied command. Returns whether another is to follow it.
+  /// Counts an applied proposal. Returns whether another is to follow it.
   [[nodiscard]] bool count_applied() {
-    ++applied_;
+    applied_ += entries_;
     if (clock::now() - began_ < lasts_)
       return true;
     end_one();
     return false;
   }
 
-  /// Fails the run. No other command follows the failed one.
+  /// Fails the run. No other proposal follows the failed one.
   void fail(std::string_view why) {
     std::call_once(has_failed_, [&] { failure_ = "failed: " + std::string{why}; });
     end_one();
@@ -65,6 +70,7 @@ private:
       all_ended_.set_value();
   }
 
+  std::size_t entries_;
   clock::time_point began_ = clock::now();
   seconds lasts_;
   std::string command_ = std::to_string(began_.time_since_epoch().count());
@@ -91,20 +97,22 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(::put)
 
 namespace {
 
-/// Takes the lines of script/compare. `begin` puts a run's first commands under way.
-void run_loads(auto is_leader, auto begin) {
+/// Takes the lines of script/compare. `begin` puts a run's first proposals under way.
+void run_loads(bool has_batches, auto is_leader, auto begin) {
   bench::obey(is_leader, [&](int entries, int under_way, seconds lasts) {
-    if (entries != 1) {
+    if (entries != 1 && !has_batches) {
       std::cout << "failed: a proposal is one command here" << std::endl;
       return;
     }
-    const auto run = std::make_shared<load>(under_way, lasts);
+    const auto run = std::make_shared<load>(entries, under_way, lasts);
     begin(run, under_way);
     run->report();
   });
 }
 
 /// The service of a durable peer. It starts the commands, and counts each when its ApplyMsg comes.
+/// `Handle` is its form: `service_actor` or `batch_service_actor`.
+template <class Handle>
 class service final : public caf::event_based_actor {
 public:
   service(caf::actor_config& config, troupe::peer_handle peer) : event_based_actor{config}, peer_{std::move(peer)} {}
@@ -112,46 +120,73 @@ public:
   caf::behavior make_behavior() override {
     return {[this](const shared_load& run, int under_way) {
               run_ = run;
+              of_proposal_ = 0;
               for (int i = 0; i < under_way; ++i)
                 start();
             },
-            [this](const troupe::applied_command& m) { apply(m); },
+            [this](const troupe::applied_command& m) { apply(m.index, m.command.view()); },
+            [this](const troupe::applied_commands& batch) {
+              for (const auto& each : batch)
+                apply(each.index, each.command);
+            },
             [this](const troupe::installed_snapshot& m) { count_ = std::stoull(std::string{m.state.view()}); }};
   }
 
 private:
   void start() {
-    request(peer_, caf::infinite, troupe::start{troupe::shared_bytes{std::string{run_->command()}}})
+    if constexpr (troupe::takes_batches<Handle>) {
+      troupe::start_all all;
+      all.commands.reserve(run_->entries());
+      while (all.commands.size() < run_->entries())
+        all.commands.push_back(make_command());
+      propose<troupe::start_all_reply>(troupe::starter_of(peer_), std::move(all));
+    } else {
+      propose<troupe::start_reply>(peer_, troupe::start{make_command()});
+    }
+  }
+
+  /// Each command is allocated by itself, as on all other sides.
+  [[nodiscard]] troupe::shared_bytes make_command() const { return troupe::shared_bytes{std::string{run_->command()}}; }
+
+  template <class Reply>
+  void propose(const auto& to, auto proposal) {
+    request(to, caf::infinite, std::move(proposal))
         .then(
-            [this](const troupe::start_reply& reply) {
+            [this](const Reply& reply) {
               if (reply.refused)
                 run_->fail(in_words(*reply.refused));
             },
             [this](const caf::error& error) { run_->fail(system().render(error)); });
   }
 
-  void apply(const troupe::applied_command& m) {
+  void apply(troupe::log_index index, std::string_view command) {
     if (++count_ % snapshot_commands_ == 0)
-      send(peer_, troupe::take_snapshot{m.index, troupe::shared_bytes{std::to_string(count_)}});
-    if (run_ && m.command.view() == run_->command() && run_->count_applied())
+      send(peer_, troupe::take_snapshot{index, troupe::shared_bytes{std::to_string(count_)}});
+    if (!run_ || command != run_->command() || ++of_proposal_ < run_->entries())
+      return;
+    of_proposal_ = 0;
+    if (run_->count_applied())
       start();
   }
 
   troupe::peer_handle peer_;
   shared_load run_;
+  std::size_t of_proposal_ = 0; ///< The applied commands of the oldest proposal under way.
   std::uint64_t count_ = 0;
   /// Snapshots come about as often as those of a node.
   std::uint64_t snapshot_commands_ = troupe::peer_options{}.snapshots.log_bytes / bench::entry_bytes;
 };
 
+template <class Handle>
 void serve_by_make(caf::actor_system& system, const troupe::node_config& config) {
   caf::actor counting;
   const auto raft = troupe::make(system, config, [&](auto&, troupe::peer_id, const troupe::peer_handle& peer) {
-    counting = system.spawn<service>(peer);
-    return caf::actor_cast<troupe::service_actor>(counting);
+    counting = system.spawn<service<Handle>>(peer);
+    return caf::actor_cast<Handle>(counting);
   });
   auto call = caf::make_function_view(raft.handle());
   run_loads(
+      troupe::takes_batches<Handle>,
       [&] {
         const auto state = call(troupe::ask_state{});
         return state && state->is_leader;
@@ -182,25 +217,32 @@ void keep_calling(caf::event_based_actor* self, const troupe::replicated<counter
 
 void serve_by_replicated(caf::actor_system& system, const troupe::node_config& config) {
   const troupe::replicated<counter> replica{system, config};
-  run_loads([&] { return replica.state().is_leader; },
-            [&](const shared_load& run, int under_way) {
-              for (int i = 0; i < under_way; ++i)
-                system.spawn(keep_calling, replica.actor(), run);
-            });
+  run_loads(
+      false, [&] { return replica.state().is_leader; },
+      [&](const shared_load& run, int under_way) {
+        for (int i = 0; i < under_way; ++i)
+          system.spawn(keep_calling, replica.actor(), run);
+      });
 }
 
 } // namespace
 
 int main(int argc, char** argv) try {
   const std::string_view way = argc == 5 ? argv[1] : "";
-  if (way != "make" && way != "replicated") {
-    std::cerr << "usage: actors_bench make|replicated ID DIR FIRST-PORT\n";
+  if (way != "make" && way != "batches" && way != "replicated") {
+    std::cerr << "usage: actors_bench make|batches|replicated ID DIR FIRST-PORT\n";
     return 2;
   }
   caf::actor_system_config settings;
   settings.set("scheduler.policy", caf::atom("sharing")).set("scheduler.max-throughput", 200U);
   caf::actor_system system{settings};
-  (way == "make" ? serve_by_make : serve_by_replicated)(system, bench::config_of(argv + 2));
+  const auto config = bench::config_of(argv + 2);
+  if (way == "make")
+    serve_by_make<troupe::service_actor>(system, config);
+  else if (way == "batches")
+    serve_by_make<troupe::batch_service_actor>(system, config);
+  else
+    serve_by_replicated(system, config);
 } catch (const std::exception& error) {
   std::cerr << "actors_bench: " << error.what() << '\n';
   return 1;

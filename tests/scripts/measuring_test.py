@@ -9,6 +9,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
 sys.dont_write_bytecode = True
 SCRIPTS = os.path.abspath(f"{os.path.dirname(__file__)}/../../script")
@@ -97,17 +98,34 @@ class Tables(unittest.TestCase):
         table, = compare.yardsticks({row: found}, releases)
         self.assertIn("| SET, 1 client | 0.75 |  | 0.25 | 2.00 | 0.50 |", table)
 
-    def test_each_way_into_the_library_has_a_line_beside_the_same_rounds(self) -> None:
+    def test_batches_stand_beside_batches_and_single_commands_beside_single_ones(self) -> None:
         compare = load("compare")
-        row, = (row for row in compare.ROWS if row.name == "ways-1024")
-        found = {compare.TROUPE: [Speed(900, 3, 0)], "make": [Speed(400, 8, 0)], "replicated": [Speed(500, 7, 0)],
-                 compare.OTHER: [Speed(100, 20, 0)], "previous": [Speed(450, 6, 0)]}
-        self.assertEqual(list(compare.lines(row, found, ["previous"])), [
-            ["library: 1,024 under way, `node`", "raft", "900", "100", "9.00", "3", "20", "450", "4.50", "6", "2.00"],
-            ["library: 1,024 under way, `make`", "raft", "400", "100", "4.00", "8", "20"],
-            ["library: 1,024 under way, `replicated`", "raft", "500", "100", "5.00", "7", "20"]])
-        self.assertEqual(list(compare.lines(row, "failed: busy", [])),
-                         [["library: 1,024 under way", "raft", "not measured: failed: busy"]])
+        one, many, failed = (row for row in compare.ROWS if row.name.startswith("ways-"))
+        speeds = {compare.OTHER: 100, compare.TROUPE: 900, "replicated": 500, "make": 400, compare.OTHER_BATCHES: 200,
+                  "batches": 1800}
+        found = {one: {side: [Speed(10, 1, 0)] for side in speeds}, failed: "failed: busy",
+                 many: {side: [Speed(rate, 3600 / rate, 0)] for side, rate in speeds.items()}}
+        rates, ratios = (table.splitlines() for table in compare.ways(found))
+        self.assertEqual([rates[0], *rates[-2:]],
+                         ["| commands a second | 1 under way | 64 under way | CPU µs each, at 64 |",
+                          "| canonical raft in batches | 10 | 200 | 18 |", "| `make` in batches | 10 | 1,800 | 2 |"])
+        self.assertEqual(ratios[2:], ["| `node` | canonical raft | 1.00 | 9.00 |",
+                                      "| `replicated` | canonical raft | 1.00 | 5.00 |",
+                                      "| `make` | canonical raft | 1.00 | 4.00 |",
+                                      "| `make` in batches | canonical raft in batches | 1.00 | 9.00 |",
+                                      "| `make` in batches | `make` | 1.00 | 4.50 |",
+                                      "| `make` in batches | `node` | 1.00 | 2.00 |"])
+        self.assertEqual(list(compare.ways({failed: "failed: busy"})), [])
+
+    def test_all_ways_keep_as_many_commands_under_way(self) -> None:
+        compare = load("compare")
+        row, = (row for row in compare.ROWS if row.name == "ways-64")
+        servers = {side: mock.Mock(Counters, run=mock.Mock(return_value=(1, 1)), cpu_seconds=lambda: 0)
+                   for side in compare.WAY_NAMES}
+        with contextlib.redirect_stderr(io.StringIO()):
+            compare.measure([row], servers, "", rounds=1, seconds=1)
+        for side, server in servers.items():
+            server.run.assert_called_with(*((64, 1) if "batches" in side else (1, 64)), 1)
 
     def test_a_ratio_is_that_of_the_printed_figures(self):
         compare = load("compare")
