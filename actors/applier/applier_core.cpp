@@ -219,7 +219,9 @@ void applier_core::execute(const entry_view& entry) {
     raise_level(entry);
   else if (entry.kind == entry_kind::time_offset)
     set_time_back(entry);
-  else if (entry.kind == entry_kind::piece && !service_) // A service's commands must lie in the log's bytes.
+  else if (entry.kind == entry_kind::piece && service_) // A batch shares the log's bytes, so it cannot join pieces.
+    fail("entry " + text(entry.index) + " is a piece of a command, which only a state machine can receive");
+  else if (entry.kind == entry_kind::piece)
     pieces_.add(batch_of(entry), entry);
   else if (entry.kind == entry_kind::mark)
     note_mark(entry);

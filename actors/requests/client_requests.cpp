@@ -35,11 +35,11 @@ bool holds_requests(const state_machine& machine, const entry_block& block) {
   return false;
 }
 
-/// Returns the first commands that fit `most_bytes`, if each takes `overhead` more. The very first always fits.
-std::span<const shared_bytes> front_within(std::span<const shared_bytes> all, std::size_t most_bytes,
+/// Returns at most `most` commands that fit `most_bytes`, if each takes `overhead` more. The first always fits.
+std::span<const shared_bytes> front_within(std::span<const shared_bytes> all, std::size_t most, std::size_t most_bytes,
                                            std::size_t overhead) {
   std::size_t count = 0;
-  for (std::size_t bytes = 0; count < all.size(); ++count) {
+  for (std::size_t bytes = 0; count < std::min(all.size(), most); ++count) {
     bytes += overhead + all[count].size();
     if (count > 0 && bytes > most_bytes)
       break;
@@ -99,15 +99,14 @@ start_reply client_requests::handle(const start& request) {
 // All happens within one step, so no other entry comes between. After a refused block, single commands find the prefix.
 start_all_reply client_requests::handle(const start_all& request) {
   const auto& limits = options_.limits;
-  const std::span all{request.commands};
-  auto rest = front_within(all.first(std::min(all.size(), start_all::most_commands)), start_all::most_bytes, 0);
+  auto rest = front_within(request.commands, start_all::most_commands, start_all::most_bytes, 0);
   // A block that is alone always fits `uncommitted_bytes`. So no block may be larger than that.
   auto block_bytes = std::min({limits.request_bytes, limits.proposal_bytes, limits.uncommitted_bytes / 2});
   if (!peer_.core.is_leader())
     block_bytes = 0;
   start_all_reply reply{{}, peer_.state.term()};
   while (!rest.empty() && !reply.refused) {
-    const auto next = front_within(rest, block_bytes, entry_overhead_bytes);
+    const auto next = front_within(rest, limits.request_entries, block_bytes, entry_overhead_bytes);
     const auto why = next.size() == 1 ? handle(start{next.front()}).refused : propose(pack(next));
     if (!why) {
       reply.count += next.size();
@@ -119,7 +118,7 @@ start_all_reply client_requests::handle(const start_all& request) {
       reply.refused = why;
     }
   }
-  if (!reply.refused && reply.count < all.size())
+  if (!reply.refused && reply.count < request.commands.size())
     reply.refused = refusal::busy;
   return reply;
 }

@@ -7,6 +7,8 @@
 
 #include <map>
 #include <stdexcept>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 namespace kv {
@@ -15,6 +17,7 @@ struct options {
   std::size_t snapshot_bytes = 1 << 20; ///< A snapshot follows so many bytes of commands. 0: never.
   bool skips_duplicates = true;         ///< The tests fail without this,
   bool uses_barrier = true;             ///< and without this.
+  bool starts_batches = false;          ///< Writes that arrive together share one `start_all`.
 };
 
 troupe::shared_bytes encode(auto&... values) {
@@ -24,7 +27,7 @@ troupe::shared_bytes encode(auto&... values) {
   return troupe::shared_bytes{std::string{bytes.begin(), bytes.end()}};
 }
 
-void decode(const troupe::shared_bytes& bytes, auto&... values) {
+void decode(std::string_view bytes, auto&... values) {
   if (caf::binary_deserializer{nullptr, bytes.data(), bytes.size()}(values...))
     throw std::runtime_error{"the log or the snapshot is another program's"};
 }
@@ -32,10 +35,13 @@ void decode(const troupe::shared_bytes& bytes, auto&... values) {
 using service_handle =
     troupe::service_actor::extend_with<troupe::leadership_actor>::extend<caf::replies_to<request>::with<std::string>>;
 
-class service : public service_handle::base {
+/// Your own service needs only one form. This one also takes batches, if the peer gets it by this handle.
+using batch_handle = service_handle::extend<caf::reacts_to<troupe::applied_commands>, caf::reacts_to<caf::flush_atom>>;
+
+class service : public batch_handle::base {
 public:
   service(caf::actor_config& config, troupe::peer_handle peer, options chosen)
-      : service_handle::base{config}, peer_{std::move(peer)}, options_{chosen} {}
+      : batch_handle::base{config}, peer_{std::move(peer)}, options_{chosen} {}
 
   behavior_type make_behavior() override {
     set_error_handler([](caf::error&) {}); // By default, a client that bounces a reply would end this actor.
@@ -45,16 +51,21 @@ public:
               m.what == verb::get ? read(m.key, reply) : write(m, reply);
               return reply;
             },
-            [this](const troupe::applied_command& m) { apply(m); },
+            [this](const troupe::applied_command& m) { apply(m.index, m.command.view()); },
             [this](const troupe::installed_snapshot& m) {
-              decode(m.state, values_, last_numbers_);
+              decode(m.state.view(), values_, last_numbers_);
               bytes_since_snapshot_ = 0;
             },
             // A former leader's commands may never commit. The clerks must try again.
             [this](const troupe::leadership_change& m) {
               for (; !m.is_leader && !waiters_.empty(); waiters_.erase(waiters_.begin()))
                 refuse(waiters_.begin()->second.reply, troupe::refusal::uncertain);
-            }};
+            },
+            [this](const troupe::applied_commands& batch) {
+              for (const auto& [index, term, command] : batch)
+                apply(index, command);
+            },
+            [this](caf::flush_atom) { start_gathered(); }};
   }
 
 private:
@@ -78,6 +89,8 @@ private:
 
   // Only the leader can write. The clerk waits until its command comes back from the log.
   void write(kv::request& command, promise reply) {
+    if (options_.starts_batches)
+      return gather(command, std::move(reply));
     request(peer_, caf::infinite, troupe::start{encode(command)})
         .then(
             [this, clerk = command.clerk, number = command.number, reply](const troupe::start_reply& m) mutable {
@@ -89,10 +102,33 @@ private:
             [reply](const caf::error&) mutable { refuse(reply, troupe::refusal::stopped); });
   }
 
+  // The message to itself goes behind the requests that wait in the mailbox.
+  void gather(kv::request& command, promise reply) {
+    if (writers_.empty())
+      send(this, caf::flush_atom_v);
+    gathered_.commands.push_back(encode(command));
+    writers_.emplace_back(command.clerk, waiter{command.number, std::move(reply)});
+  }
+
+  void start_gathered() {
+    const auto end = [this, writers = std::exchange(writers_, {})](const troupe::start_all_reply& m) {
+      for (std::size_t i = 0; i < writers.size(); ++i) {
+        auto [clerk, one] = writers[i];
+        if (i < m.count)
+          waiters_[clerk] = one;
+        else
+          refuse(one.reply, *m.refused);
+      }
+    };
+    request(troupe::starter_of(peer_), caf::infinite, std::exchange(gathered_, {})).then(end, [end](const caf::error&) {
+      end({.first = {}, .term = {}, .refused = troupe::refusal::stopped});
+    });
+  }
+
   // A retry may put a command into the log twice. Every replica skips the second copy.
-  void apply(const troupe::applied_command& m) {
+  void apply(troupe::log_index index, std::string_view bytes) {
     kv::request command;
-    decode(m.command, command);
+    decode(bytes, command);
     if (auto& last = last_numbers_[command.clerk]; command.number > last || !options_.skips_duplicates) {
       last = command.number;
       if (command.what == verb::put)
@@ -103,9 +139,9 @@ private:
         found != waiters_.end() && found->second.number == command.number)
       waiters_.extract(found).mapped().reply.deliver(std::string{});
 
-    bytes_since_snapshot_ += m.command.size();
+    bytes_since_snapshot_ += bytes.size();
     if (options_.snapshot_bytes > 0 && bytes_since_snapshot_ >= options_.snapshot_bytes) {
-      send(peer_, troupe::take_snapshot{m.index, encode(values_, last_numbers_)});
+      send(peer_, troupe::take_snapshot{index, encode(values_, last_numbers_)});
       bytes_since_snapshot_ = 0;
     }
   }
@@ -124,6 +160,8 @@ private:
   std::map<std::uint64_t, std::uint64_t> last_numbers_; ///< The table of duplicates, by clerk. Snapshots include it.
   std::map<std::uint64_t, waiter> waiters_;             ///< By clerk.
   std::size_t bytes_since_snapshot_ = 0;
+  troupe::start_all gathered_;
+  std::vector<std::pair<std::uint64_t, waiter>> writers_; ///< The clerk of each gathered command.
 };
 
 } // namespace kv

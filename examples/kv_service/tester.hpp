@@ -48,6 +48,18 @@ inline std::uint64_t chosen_seed() {
   return text != nullptr ? std::stoull(text) : 1;
 }
 
+/// With `KV_BATCHES` in the environment, the services take and start their commands in batches.
+inline troupe::scripted_cluster make_cluster(unsigned servers, options chosen) {
+  chosen.starts_batches = std::getenv("KV_BATCHES") != nullptr;
+  const auto spawn = [chosen](caf::actor_system& system, troupe::peer_id, const troupe::peer_handle& peer) {
+    return system.spawn<service>(peer, chosen);
+  };
+  const troupe::scripted_options options{.peers = servers, .seed = chosen_seed()};
+  if (chosen.starts_batches)
+    return troupe::scripted_cluster{spawn, options};
+  return troupe::scripted_cluster{troupe::scripted_cluster::service_factory{spawn}, options};
+}
+
 class tester {
 public:
   /// A clerk with its place in the network.
@@ -65,11 +77,7 @@ public:
     std::string last_reply = {};
   };
 
-  tester(unsigned servers, const options& chosen)
-      : cluster{[chosen](caf::actor_system& system, troupe::peer_id, const troupe::peer_handle& peer) {
-                  return system.spawn<service>(peer, chosen);
-                },
-                {.peers = servers, .seed = chosen_seed()}} {}
+  tester(unsigned servers, const options& chosen) : cluster{make_cluster(servers, chosen)} {}
 
   client& add_client(const std::vector<troupe::peer_id>& servers = {}) {
     return clients_.emplace_back(client{clerk{clients_.size()}, servers.empty() ? cluster.peers() : servers});

@@ -57,37 +57,36 @@ public:
   }
 
 private:
+  // Without a user's service, each command has a turn of its own. So virtual time passes between them.
   void send_piece() {
-    const auto left = static_cast<std::size_t>(std::distance(&*next_, &batch_->back())) + 1;
-    const auto count = chance_.chance(50) ? left : 1 + chance_.below(left);
-    std::vector<applied_commands::entry> piece{&*next_, &*next_ + count};
+    std::advance(next_, std::exchange(sent_, 0));
+    if (next_ == batch_->end())
+      return applier_.deliver(caf::unit);
+    const auto service = next_of(hooks_);
+    const auto left = static_cast<std::size_t>(&batch_->back() - &*next_) + 1;
+    sent_ = 1;
+    if (service)
+      sent_ = chance_.chance(50) ? left : 1 + chance_.below(left);
+    std::vector<applied_commands::entry> piece{&*next_, &*next_ + sent_};
     for (const auto& [index, term, command] : piece)
       hooks_.on_command({batch_->peer(), index, term, batch_->share(command)});
-    const auto service = next_of(hooks_);
     if (!service)
-      return note_handled(count);
+      return send(this, caf::tick_atom_v);
     request(service, caf::infinite, applied_commands{batch_->peer(), std::move(piece), batch_})
-        .then([this, count] { note_handled(count); },
-              [this, count](caf::error& why) {
-                if (!current_mailbox_element()->content().match_elements<caf::error>()) // The reply is a value.
-                  note_handled(count);
+        .then([this] { send_piece(); },
+              [this](caf::error& why) {
+                if (!why || !current_mailbox_element()->content().match_elements<caf::error>()) // It is a value.
+                  send_piece();
                 else if (current_sender()) // Otherwise the service has ended, and takes its peer down.
                   applier_.deliver(std::move(why));
               });
-  }
-
-  void note_handled(std::size_t count) {
-    std::advance(next_, count);
-    if (next_ == batch_->end())
-      applier_.deliver(caf::unit);
-    else
-      send(this, caf::tick_atom_v);
   }
 
   service_hooks hooks_;
   dice chance_;
   std::shared_ptr<const applied_commands> batch_;
   applied_commands::iterator next_; ///< The first command that the service has not handled.
+  std::size_t sent_ = 0;            ///< How many of those it has been sent.
   caf::response_promise applier_;
 };
 

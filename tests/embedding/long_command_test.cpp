@@ -2,6 +2,7 @@
 #include "tests/embedding/world.hpp"
 #include "troupe/node.hpp"
 
+#include <algorithm>
 #include <future>
 #include <memory>
 #include <thread>
@@ -115,6 +116,36 @@ TEST_CASE("While the state machine hangs, commands and reads end by their deadli
   machine->may_end.set_value();
   CHECK(eventually([&] { return one.submit("later").get().answer == "later"; }));
   CHECK(one.read("").get().answer == "1"); // The overdue read has not run.
+}
+
+TEST_CASE("An import gets all its answers, though its commands suddenly cost far more than those before") {
+  struct costly_machine final : state_machine {
+    std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+      for (const auto& each : commands) {
+        if (each.content == "costly")
+          std::this_thread::sleep_for(25ms); // As long as it would compute.
+        answers.add(each.content);
+      }
+      return commands.size();
+    }
+    void query(std::string_view, answer_list& answers) override { answers.add({}); }
+    std::unique_ptr<state_view> save() override { return view_of({}); }
+    void load(chunk_source&) override {}
+  };
+  be_quiet();
+  scratch_directory disk;
+  auto config = config_of(0, free_addresses(1), disk);
+  config.options = {};
+  config.options.client_deadline = 3s; // One call of 256 commands takes twice as long.
+  SUBCASE("without a session") {}
+  SUBCASE("with a session") {
+    config.max_feature_level = highest_feature_level;
+  }
+  node one{config, std::make_shared<costly_machine>()};
+  REQUIRE(eventually([&] { return one.submit("first").get().is_answered(); }));
+  std::vector<std::string> commands(2000, "quick");
+  commands.resize(2400, "costly");
+  CHECK(std::ranges::count_if(one.submit_all(commands).get(), &outcome::is_answered) == 2400);
 }
 
 TEST_CASE("With a thread of its own the state machine is not called where callbacks are") {

@@ -135,4 +135,60 @@ TEST_CASE("Each gathered start gets the index or refusal that it would get alone
   CHECK(seen == std::set<std::optional<refusal>>{std::nullopt, refusal::no_leader, refusal::busy, refusal::too_large});
 }
 
+TEST_CASE("start_all accepts a prefix at consecutive indices, and judges its first command as start does") {
+  std::set<std::pair<bool, std::optional<refusal>>> seen; // With whether any command was accepted.
+  for (std::uint64_t seed = 1; seed <= 300; ++seed) {
+    CAPTURE(seed);
+    std::mt19937_64 random{seed};
+    const std::size_t longest = seed % 5 == 0 ? 20'000 : 40;
+    peer_options options;
+    auto& limits = options.limits;
+    limits.proposal_bytes = seed % 2 == 0 ? longest : 20 * longest;
+    limits.request_bytes = 1 + random() % (20 * longest);
+    limits.request_entries = 1 + random() % 12;
+    limits.uncommitted_bytes = 1 + random() % (30 * (longest + operation_cost_bytes));
+    limits.apply_backlog_bytes = 1 + random() % limits.uncommitted_bytes;
+    starting_leader peer{options};
+    starting_leader twin{options}; // It has the same past, and is then asked for one command.
+    for (auto turns = random() % 10;; --turns) {
+      start_all request;
+      for (auto left = 1 + random() % 20; left > 0; --left)
+        request.commands.emplace_back(std::string(random() % longest, static_cast<char>('a' + left)));
+      const auto reply = peer.requests.handle(request);
+      seen.emplace(reply.count > 0, reply.refused);
+      REQUIRE(reply.refused.has_value() == (reply.count < request.commands.size()));
+      if (turns > 0) {
+        static_cast<void>(twin.requests.handle(request));
+        const auto event = random() % 100;
+        peer.interrupt(event);
+        twin.interrupt(event);
+        continue;
+      }
+      const auto alone = twin.requests.handle(start{request.commands.front()});
+      REQUIRE(std::tuple{reply.first, reply.term} == std::tuple{alone.index, alone.term});
+      REQUIRE((reply.count > 0 ? std::nullopt : reply.refused) == alone.refused);
+      peer.leader.flushes();
+      const auto logged = peer.commands();
+      REQUIRE((reply.count == 0 || reply.first.value() + reply.count - 1 == peer.leader.last()));
+      for (std::size_t i = 0; i < reply.count; ++i)
+        REQUIRE(logged.at(logged.size() - reply.count + i) == request.commands[i].view());
+      break;
+    }
+  }
+  for (const auto why : {refusal::busy, refusal::too_large})
+    CHECK((seen.contains({true, why}) && seen.contains({false, why})));
+  CHECK((seen.contains({false, refusal::no_leader}) && seen.contains({true, std::nullopt})));
+}
+
+TEST_CASE("start_all packs blocks that fit one request") {
+  peer_options options;
+  options.limits.request_entries = 4;
+  options.limits.request_bytes = 1000;
+  starting_leader peer{options};
+  start_all request{std::vector(6, shared_bytes{"a"})};
+  request.commands.resize(10, shared_bytes{std::string(400, 'b')});
+  REQUIRE(peer.requests.handle(request).count == 10);
+  CHECK(peer.counts() == std::vector<std::uint32_t>{4, 4, 2});
+}
+
 } // namespace troupe::starts_test

@@ -20,9 +20,10 @@ class slow_services : public scripted_group<packet_network> {
 public:
   explicit slow_services(std::uint64_t seed) : scripted_group{seed, 2 + static_cast<int>(seed % 4)} {
     for (int i = 0; i < servers(); ++i)
-      add_node(make_memory_disk(), [this](stage_node_parts& parts) {
+      add_node(make_memory_disk(), [this, seed](stage_node_parts& parts) {
+        parts.takes_batches = seed / 4 % 2 == 1;
         parts.options.limits.waiting_reads = most_reads;
-        parts.on_command = [this](const applied_command&) { runtime_.spend(cost_); };
+        parts.on_command = [this](const applied_command& m) { runtime_.spend(m.command.empty() ? duration{} : cost_); };
       });
     connect_all();
     for (int i = 0; i < servers(); ++i)
@@ -65,6 +66,8 @@ private:
     const auto first = leader();
     for (const auto cost : {duration::zero(), timeout / static_cast<int>(1 + chance_.below(5))}) {
       cost_ = cost;
+      for (int i = 0; i < 400; ++i)
+        runtime_.post<start_reply>(node(first).peer(), start{});
       for (int i = 0; i < 120; ++i)
         runtime_.post<start_reply>(node(first).peer(), start{shared_bytes{"row"}});
       sleep(120 * cost + 2 * timeout);
