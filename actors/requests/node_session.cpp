@@ -185,8 +185,10 @@ void node_session::handle(session_answers part) {
   overtime_.note_answer(batch->first, peer_.now);
   log_end_at_loss_.reset();
   batch->who.offset = static_cast<std::uint32_t>(end - batch->first);
-  if (end == batch->end())
-    erase(batch);
+  if (end == batch->end()) {
+    retire(batch);
+    open_.erase(batch);
+  }
 }
 
 awaited_commands node_session::awaited() const {
@@ -205,15 +207,27 @@ instant node_session::deadline() const {
   return open_.empty() ? instant::max() : retry_.deadline(looks_at_, peer_.now);
 }
 
+// Batches are committed in their order, so those that await the applier come first.
 void node_session::tick() {
   looks_at_ = peer_.now + options_.times.heartbeat;
-  for (auto batch = open_.begin(); batch != open_.end();) {
+  end_overdue(open_.begin());
+  if (!open_.empty() && awaits_applier(open_.front()))
+    end_overdue(std::ranges::partition_point(open_, [this](const open_batch& each) { return awaits_applier(each); }));
+  resend_if_lost();
+}
+
+// Deadlines rise from batch to batch. So those behind a batch that waits need no look.
+void node_session::end_overdue(const position& first) {
+  auto batch = first;
+  for (; batch != open_.end(); ++batch) {
     if (batch->copies.may_have_run())
       overtime_.extend(batch->first, batch->who, peer_.own_progress(), peer_.now);
-    const bool waits = batch->who.deadline > peer_.now || awaits_applier(*batch);
-    batch = waits ? std::next(batch) : give_up(batch, refusal::no_leader);
+    if (batch->who.deadline > peer_.now || awaits_applier(*batch))
+      break;
+    refuse(*batch, refusal::no_leader);
+    retire(batch);
   }
-  resend_if_lost();
+  open_.erase(first, batch);
 }
 
 void node_session::postpone(duration by) {
@@ -233,17 +247,25 @@ void node_session::close() {
     give_up(open_.begin(), refusal::stopped);
 }
 
-node_session::position node_session::give_up(const position& batch, refusal if_not_run) {
-  peer_.emit(client_reply{batch->who, batch->copies.outcome(if_not_run)});
-  if (!batch->is_accepted && batch->end() == next_number_)
-    next_number_ = batch->first; // Nobody has seen these numbers, so they need not leave a gap.
-  return erase(batch);
+void node_session::give_up(const position& batch, refusal if_not_run) {
+  refuse(*batch, if_not_run);
+  retire(batch);
+  open_.erase(batch);
 }
 
-node_session::position node_session::erase(const position& batch) {
+void node_session::refuse(const open_batch& batch, refusal if_not_run) {
+  peer_.emit(client_reply{batch.who, batch.copies.outcome(if_not_run)});
+  if (!batch.is_accepted && batch.end() == next_number_)
+    next_number_ = batch.first; // Nobody has seen these numbers, so they need not leave a gap.
+}
+
+// Precedes the batch's removal. The next batch inherits its overtime: what was ahead of it is ahead of that one, too.
+void node_session::retire(const position& batch) {
   open_bytes_ -= batch->commands.size();
   unsent_ -= batch->is_sent ? 0 : 1;
-  return open_.erase(batch);
+  if (const auto next = std::next(batch);
+      next != open_.end() && batch->who.overtime != duration::zero() && batch->who.deadline > next->who.deadline)
+    next->who.overtime += batch->who.deadline - std::exchange(next->who.deadline, batch->who.deadline);
 }
 
 } // namespace troupe

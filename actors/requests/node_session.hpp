@@ -62,8 +62,10 @@ private:
   void begin_wait();
   void resend_if_lost();
   [[nodiscard]] bool awaits_applier(const open_batch& batch) const;
-  position give_up(const position& batch, refusal if_not_run);
-  position erase(const position& batch);
+  void end_overdue(const position& first);
+  void give_up(const position& batch, refusal if_not_run);
+  void refuse(const open_batch& batch, refusal if_not_run);
+  void retire(const position& batch);
 
   peer_context& peer_;
   client_requests& requests_;

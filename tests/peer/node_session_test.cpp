@@ -84,6 +84,16 @@ public:
     core_.hears(sends_entries(2, 1, {}, {batch(1, 1, {"x"})}));
     finish_step();
   }
+  /// The leader commits an entry, which this node's applier does not finish.
+  void receive_backlog() {
+    auto request = sends_entries(2, 1, {}, {batch(1, 1, {"x"})});
+    request.commit = log_index{1};
+    core_.hears(request);
+    core_.disk_catches_up();
+    finish_step();
+  }
+  void note_apply_progress() { core_.core().note_apply_progress(core_.now()); }
+  void end_backlog() { core_.core().set_applied(log_index{core_.last()}, std::nullopt); }
   void note_applied() { session_.note_applied(log_index{core_.last()}); }
   void postpone(duration by) { session_.postpone(by); }
   void stop() {
@@ -273,6 +283,38 @@ TEST_CASE("A node that becomes leader appends its open batches, and awaits its a
   CHECK(node.received().empty());
   node.apply(1, "AB");
   CHECK(node.received() == lines{"1@0 AB"});
+}
+
+TEST_CASE("A batch behind one that awaits the applier ends at its deadline, unless it is committed") {
+  numbering_node node;
+  node.lead();
+  node.submit("a");
+  node.submit("b");
+  node.commit_all();
+  node.submit("c");
+  node.submit("d");
+  node.wait(5200ms);
+  CHECK(node.received() == lines{"3@0 uncertain", "4@0 uncertain"});
+}
+
+TEST_CASE("A batch inherits the overtime of the one before it, and ends when nothing finishes") {
+  numbering_node node;
+  node.submit("a");
+  node.submit("b");
+  node.submit("c");
+  node.receive_backlog();
+  for (int i = 0; i < 10; ++i) {
+    node.note_apply_progress();
+    node.wait(1s);
+  }
+  node.end_backlog();
+  node.answer(0, "A");
+  node.wait(4500ms);
+  node.answer(1, "B");
+  node.wait(4500ms);
+  CHECK(node.received() == lines{"1@0 A", "2@0 B"});
+  node.wait(700ms);
+  CHECK(node.received() == lines{"3@0 uncertain"});
 }
 
 TEST_CASE("A session keeps to the bounds on a proposal and on forwarded bytes, without counting its header") {

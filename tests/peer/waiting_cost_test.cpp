@@ -13,7 +13,7 @@ namespace {
 using namespace test;
 
 enum class kind : std::uint8_t { barrier, leader_read, local_read, plain_command, numbered_command, start };
-enum class place : std::uint8_t { leader, follower, refused_follower, no_leader };
+enum class place : std::uint8_t { leader, leader_with_backlog, follower, refused_follower, no_leader };
 
 /// Node 1, at which operations of one kind wait. Each is a batch of its own.
 class waiting_node {
@@ -26,7 +26,7 @@ public:
     core_.wait(1ms);
     requests_.handle(keep_operations{});
     requests_.begin();
-    if (where == place::leader)
+    if (where == place::leader || where == place::leader_with_backlog)
       core_.becomes_leader();
     else if (where != place::no_leader)
       core_.hears(sends_entries(2, 1, {}));
@@ -38,14 +38,21 @@ public:
       submit();
     while (where_ == place::refused_follower && forwards_.size() > count / 4)
       reply_to_oldest();
+    if (where_ == place::leader_with_backlog) {
+      core_.flushes();
+      core_.disk_catches_up();
+      core_.hears_of_follower(2, core_.last());
+      REQUIRE(core_.state().commit.value() > count);
+    }
   }
 
-  /// One more operation comes, the applier reports, and the leader replies once.
+  /// One more operation comes, the applier reports, the session's timer fires, and the leader replies once.
   void play_round() {
     peer_.now += 20ms; // The pause after a refusal is over.
     submit();
     requests_.note_applied({});
     session_.note_applied({});
+    session_.tick();
     if (!forwards_.empty())
       reply_to_oldest();
   }
@@ -137,6 +144,7 @@ TEST_CASE("An operation costs the same while ten times as many wait") {
     for (const auto what : batch_kinds)
       check_cost_is_constant(what, where);
   check_cost_is_constant(kind::start, place::leader); // Others refuse it at once.
+  check_cost_is_constant(kind::numbered_command, place::leader_with_backlog);
 }
 
 TEST_CASE("Small batches that wait are bounded by their number, long before their bytes") {
