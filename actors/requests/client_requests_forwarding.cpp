@@ -135,12 +135,13 @@ void client_requests::handle(const link_sighting& seen) {
 }
 
 // Lost commands may have been carried out. Queries have no effect, so the next leader can answer them as well.
+// A read at the present leader is lost only by its deadline.
 void client_requests::lose_forwards(const std::function<bool(const forwarded_batch&)>& is_lost) {
   const forwarded_batch* last_uncertain = nullptr;
   for (auto& each : forwarded_)
     if (each.what == operation::command && !each.is_refused && is_lost(each))
       last_uncertain = &each;
-    else if (keeps_ && forwarded_.can_go_again(each) && is_lost(each))
+    else if (keeps_ && !each.is_read_at(led_by_) && forwarded_.can_go_again(each) && is_lost(each))
       forwarded_.note_refused(each);
   if (last_uncertain != nullptr)
     refuse(forwarded_.take_refused_before(*last_uncertain), refusal::no_leader);
@@ -148,7 +149,10 @@ void client_requests::lose_forwards(const std::function<bool(const forwarded_bat
     return is_lost(each) && (!each.is_refused || peer_.now >= each.who.deadline);
   };
   for (const auto& each : forwarded_.take_if(is_over))
-    refuse(each.who, each.is_refused ? refusal::no_leader : each.when_lost());
+    if (each.is_read_at(led_by_))
+      refuse(each.who, refusal::not_ready);
+    else
+      refuse(each.who, each.is_refused ? refusal::no_leader : each.when_lost());
   keep_refused();
 }
 

@@ -66,6 +66,10 @@ struct forwarded_batch : client_batch {
   instant index_came_at = {};                 ///< at this time.
   bool is_read_here = false;                  ///< This node answers the batch, once it has applied that index.
 
+  /// Returns whether this is a read that the leader `present` may still answer.
+  [[nodiscard]] bool is_read_at(const leader_term& present) const {
+    return what == operation::query && !is_refused && to == present;
+  }
   [[nodiscard]] refusal when_lost() const {
     return what == operation::command ? refusal::uncertain : refusal::no_leader;
   }

@@ -319,3 +319,17 @@ TEST_CASE("A full disk lets senders try again for a moment, so that its report r
   peer.context.now += 250ms;
   CHECK(requests.propose(command) == refusal::busy);
 }
+
+TEST_CASE("A follower's read that reaches its deadline is not ready, unless the leader is gone") {
+  for (const bool leader_stays : {true, false}) {
+    node_with_clients node;
+    node.hears_of_leader(2, 1);
+    const auto query = node.submits(operation::query);
+    for (int i = 0; i < 52; ++i) {
+      if (leader_stays)
+        node.hears_of_leader(2, 1);
+      node.waits(100ms);
+    }
+    CHECK(node.told.at(query) == (leader_stays ? refusal::not_ready : refusal::no_leader));
+  }
+}
