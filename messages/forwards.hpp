@@ -1,5 +1,5 @@
 /// \file
-/// The six meanings of a `forward`, and the ranges of its numbers. Both are part of the wire format.
+/// The seven meanings of a `forward`, and the ranges of its numbers. Both are part of the wire format.
 #pragma once
 
 #include "messages/single_entry.hpp"
@@ -36,6 +36,11 @@ struct index_request {
   /// It is the entry's content, which releases before 0.6 leave empty and ignore.
   term_number term = {};
 };
+/// Such a query with `mark` as its content: see actors/shards/routing/progress_request.hpp.
+/// Releases before 0.8 take it for an `index_request` that names no term.
+struct progress_request {
+  static constexpr std::string_view mark = "p";
+};
 /// A command of one entry of kind `no_op`, with content: see evaluation_report.hpp. It gets no reply.
 /// Release 0.3 ignores it, because no client may send that kind.
 struct about_evaluation {
@@ -46,7 +51,8 @@ struct batch {
   bool is_numbered = false; ///< It begins with the header of a node session.
 };
 
-using meaning = std::variant<keep_alive, shard_status, change_of_members, index_request, about_evaluation, batch>;
+using meaning =
+    std::variant<keep_alive, shard_status, change_of_members, index_request, progress_request, about_evaluation, batch>;
 
 } // namespace forwarded
 
@@ -57,6 +63,8 @@ using meaning = std::variant<keep_alive, shard_status, change_of_members, index_
   if (first.kind == entry_kind::configuration)
     return forwarded::change_of_members{first.content};
   if (first.kind == entry_kind::no_op && message.what == operation::query) {
+    if (first.content == forwarded::progress_request::mark)
+      return forwarded::progress_request{};
     wire_reader in{first.content};
     const term_number term{in.take<std::uint64_t>()};
     return forwarded::index_request{in.complete() ? term : term_number{}};

@@ -5,6 +5,7 @@
 #include "messages/text.hpp"
 #include "stage/cluster/slow_disks.hpp"
 #include "stage/cluster/world.hpp"
+#include "stage/shards/lab_workload.hpp"
 
 #include <algorithm>
 #include <map>
@@ -153,16 +154,16 @@ private:
     serve_one_round();
   }
 
-  // Each part takes two deadlines. A node sees no progress of a data group that has no replica there, except its own.
+  // Each part takes two deadlines.
   void import_costly_commands() {
     const auto per_deadline = 2 + static_cast<int>(chance_.below(12));
     const auto changes = world_.leader_changes();
     world_.faults().set_command_cost(shortest_deadline() / per_deadline);
     asked_.clear();
     auto at = any_node();
-    for (int part = 0; part < 3; ++part, at = world_.is_sharded() ? at : any_node()) {
+    for (int part = 0; part < 3; ++part, at = any_node()) {
       for (int left = 2 * per_deadline; left > 0; left -= asked_.back().what == operation::command ? 1 : 0)
-        asked_.push_back(world_.clients().ask_one(at).value());
+        asked_.push_back(world_.is_sharded() ? ask_one_shard(at) : world_.clients().ask_one(at).value());
       runtime_.run_for(world_.time_per_entry());
     }
     if (chance_.chance(30))
@@ -180,6 +181,14 @@ private:
         fail("L27: command " + text(one.id) + " of node " + text(one.at) + " is overdue though commands finish");
     heal_all();
     serve_one_round();
+  }
+
+  // All parts must meet in one group. None has a request: the commands behind that stay uncommitted while it waits.
+  direct_operation ask_one_shard(peer_id at) {
+    const auto shard = static_cast<shard_id>(condition_.seed % knobs_.shards.value().options.shards);
+    const auto what = chance_.chance(30) ? lab_operation::get : lab_operation::put;
+    const auto request = to_request({what, shard, "import", text(asked_.size()) + ' '});
+    return {world_.clients().ask_once(at, request).value(), request.what, at, shard + 1, runtime_.now()};
   }
 
   // Heartbeats overtake nothing here, unlike in a real link. So the others must be a quorum.

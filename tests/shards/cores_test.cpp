@@ -379,7 +379,7 @@ TEST_CASE("An embedding program's operation ends at its deadline, also if the ap
   answer.add(std::string(1, static_cast<char>(verdict::executed)));
   for (const auto leader : {peer_id{1}, peer_id{2}})
     for (const auto what : {operation::command, operation::query}) {
-      router routes{{1, {peer_id{1}, 1}, 0, {1000, 1000, 500ms}, 1000, 1000}};
+      router routes{{1, {peer_id{1}, 1}, 0, {1000, 1000, 500ms, 5s}, 1000, 1000}};
       routes.set_leader(group_id{1}, leader);
       routes.set_epoch(0, group_id{1}, 1);
       routes.submit({origin::caller, what, {}, {}, {}, 0, {}, instant{5s}});
@@ -390,7 +390,7 @@ TEST_CASE("An embedding program's operation ends at its deadline, also if the ap
         const auto& ended = out.outcomes.at(static_cast<std::size_t>(origin::caller)).items;
         REQUIRE(ended.size() == (now == instant{5s} ? 1U : 0U));
         for (const auto& each : ended)
-          CHECK(each.refused == (what == operation::command ? refusal::uncertain : refusal::no_leader));
+          CHECK(each.refused == (what == operation::command ? refusal::uncertain : refusal::not_ready));
         for (const auto& each : out.sends)
           if (first_entry(each.block).kind == entry_kind::no_op)
             REQUIRE(routes.receive(each.number, 0, answer, now));

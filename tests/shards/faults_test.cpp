@@ -53,6 +53,20 @@ fault lasting(fault_kind what, peer_id id) {
 
 } // namespace
 
+TEST_CASE("L27: commands wait behind the imports of other nodes, also at a node without a replica of the group") {
+  over_seeds(3, [](std::uint64_t seed) {
+    simulation_options options;
+    options.sharded = options.plain_knobs = true;
+    options.nodes = 5;
+    options.lasts = 1s;
+    options.faults_per_second = 0;
+    auto run = plan_run(seed, options);
+    run.world.knobs.peers.client_deadline = 1s;
+    run.world.knobs.lasting = {lasting_kind::costly_commands, seed};
+    CHECK(play(seed, run, make_lab_workload).violation.value_or("") == "");
+  });
+}
+
 TEST_CASE("I29 to I32: shards move among faults of processes, links, disks and members, and every step meets a crash") {
   using kind = sharding::operation_kind;
   constexpr std::uint64_t seeds = 30;

@@ -134,7 +134,7 @@ void group_session::receive(std::uint64_t number, std::uint32_t offset, const an
       break;
     }
     retry_.note_progress(now);
-    progressed_at_ = now - postponed_;
+    overtime_.note_answer(first_, now - postponed_);
     if (what == verdict::reply_dropped)
       to.refused(pop(), refusal::uncertain);
     else
@@ -191,10 +191,12 @@ void group_session::postpone(duration by) {
   retry_.postpone(by);
 }
 
+// A command may be sent only after answers to earlier ones. So commits until a deadline after those count, too.
 void group_session::note_progress(const apply_progress& replica, instant now) {
   if (open_.empty() || !open_.front().copies.may_have_run())
     return;
-  if (const auto at = replica.before(open_.front().deadline + postponed_, now); at != instant{})
+  const auto by_answers = overtime_.deadline_of(first_, open_.front().deadline, {});
+  if (const auto at = replica.before(by_answers + postponed_, now); at != instant{})
     progressed_at_ = std::max(progressed_at_, at - postponed_);
 }
 
@@ -205,9 +207,9 @@ instant group_session::first_deadline() const {
   return (gets_overtime ? overtime_.deadline_of(first_, first.deadline, progressed_at_) : first.deadline) + postponed_;
 }
 
-void group_session::tick(listener& to, bool may_lose, instant now) {
+void group_session::tick(listener& to, bool may_lose, instant now, refusal if_not_run) {
   while (!open_.empty() && first_deadline() <= now)
-    give_up_front(refusal::no_leader, to);
+    give_up_front(if_not_run, to);
   forget_ended_batches();
   if (may_lose && has_resend_timer() && now >= retry_.lost_at()) {
     retry_.note_loss();

@@ -64,10 +64,10 @@ public:
   /// Postpones deadlines and resends by the time for which the leader was busy.
   void postpone(duration by);
   void postpone_resend(duration by) { retry_.postpone(by); }
-  /// Notes the progress of this node's replica of the group.
+  /// Notes the progress of a replica of the group: this node's, or the leader's.
   void note_progress(const apply_progress& replica, instant now);
   /// Ends overdue operations. `may_lose` says that the leader is another node.
-  void tick(listener& to, bool may_lose, instant now);
+  void tick(listener& to, bool may_lose, instant now, refusal if_not_run = refusal::no_leader);
   /// Returns when `tick` or `next_batch` is due.
   [[nodiscard]] instant deadline(bool may_lose, instant now) const;
 
@@ -94,8 +94,8 @@ private:
   group_session_limits limits_;
   std::deque<routed_operation> open_; ///< Their deadlines are earlier by `postponed_`.
   duration postponed_{};
-  overtime overtime_{limits_.overtime};
-  instant progressed_at_{};        ///< When a command last finished ahead of the open ones. Likewise earlier.
+  overtime overtime_{limits_.overtime}; ///< Its times are likewise earlier.
+  instant progressed_at_{};        ///< When a replica last finished a command ahead of the open ones. Likewise earlier.
   std::uint64_t first_ = 1;        ///< The number of the first open operation.
   std::uint64_t first_unsent_ = 1; ///< `go_back` resets it.
   std::uint64_t resent_end_ = 1;   ///< No withdrawn batch has an operation from this number on.

@@ -1,5 +1,6 @@
 #include "actors/shards/routing/router.hpp"
 
+#include "actors/shards/routing/progress_request.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
 
@@ -183,7 +184,7 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, const answer_li
                  out_.outcomes.at(static_cast<std::size_t>(origin::gateway)).items.reserve(answers.count());
                each.receive(number, offset, answers, *this, now);
              })
-      || end_probe(number, true);
+      || end_probe(number, answers.bytes, now);
 }
 
 bool router::receive(std::uint64_t number, std::uint32_t offset, refusal why, instant now) {
@@ -194,7 +195,7 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, refusal why, in
   }
   return receive_at_session(number,
                             [&](channel&, group_session& each) { each.receive(number, offset, why, *this, now); })
-      || end_probe(number, false);
+      || end_probe(number, std::nullopt, now);
 }
 
 void router::answered(routed_operation&& done, verdict what, std::string_view answer,
@@ -243,8 +244,11 @@ void router::end(routed_operation& done, std::optional<refusal> why, std::string
 
 // -- probes ----------------------------------------------------------------------------------------------------------
 
+// The leader's progress must arrive several times within a deadline.
 duration router::probe_interval() const {
-  return std::min<duration>(options_.sessions.timeout, std::chrono::milliseconds{500});
+  using std::chrono::milliseconds;
+  const auto usual = std::min<duration>(options_.sessions.timeout, milliseconds{500});
+  return has_callers_ ? std::min(usual, std::max<duration>(options_.sessions.overtime / 4, milliseconds{25})) : usual;
 }
 
 instant router::probe_due(const channel& to) const {
@@ -259,14 +263,19 @@ void router::send_probe(group_id group, channel& to, instant now) {
   last_number_ += 2;
   to.probe.begin(number, !may_lose(to), now);
   out_.sends.push_back({group, to.leader, number, operation::query, single_entry(entry_kind::command, query)});
-  if (may_lose(to)) // See `forwarded::index_request`.
+  if (has_callers_)
+    out_.sends.push_back({group, to.leader, number + 1, operation::query, progress_request()});
+  else if (may_lose(to)) // See `forwarded::index_request`.
     out_.sends.push_back({group, to.leader, number + 1, operation::query, single_entry(entry_kind::no_op)});
 }
 
-bool router::end_probe(std::uint64_t number, bool is_answered) {
+bool router::end_probe(std::uint64_t number, std::optional<std::string_view> answer, instant now) {
   for (auto& [group, to] : channels_) {
-    if (to.probe.end_request(number, is_answered))
+    if (to.probe.end_request(number, answer.has_value(), now)) {
+      if (const auto progress = decode_progress(answer.value_or(""), now))
+        to.commands.note_progress(*progress, now);
       return true;
+    }
     if (to.probe.end_query(number)) {
       to.queries.note_overtaken(number);
       return true;
@@ -320,8 +329,9 @@ void router::tick(instant now) {
       postpone(group, busy);
     if (is_probe_due && has_callers_) // Copies would only lengthen the backlog.
       to.commands.postpone_resend(to.probe.busy_time(now, probe_interval()));
-    for (auto* each : {&to.commands, &to.queries})
-      each->tick(*this, may_lose(to), now);
+    const bool is_led = has_callers_ && to.probe.has_answered_since(now - 3 * probe_interval());
+    to.commands.tick(*this, may_lose(to), now);
+    to.queries.tick(*this, may_lose(to), now, is_led ? refusal::not_ready : refusal::no_leader);
     if (is_probe_due && !(to.commands.empty() && to.queries.empty()))
       send_probe(group, to, now);
   }

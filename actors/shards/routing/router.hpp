@@ -104,7 +104,8 @@ private:
   [[nodiscard]] instant probe_due(const channel& to) const;
   void send_probe(group_id group, channel& to, instant now);
   void receive_stale(std::uint64_t number, const answer_list& answers);
-  bool end_probe(std::uint64_t number, bool is_answered);
+  /// `answer` is missing for a refusal.
+  bool end_probe(std::uint64_t number, std::optional<std::string_view> answer, instant now);
   void answered(routed_operation&& done, verdict what, std::string_view answer,
                 group_session::shared_parts shared) override;
   void refused(routed_operation&& done, refusal why) override;
@@ -120,7 +121,7 @@ private:
   stale_reads stale_;
   std::set<shard_id> holding_; ///< The shards that have refused or held operations.
   versioned_level level_ = feature::shards;
-  /// The node serves an embedding program. Its machine may hang, so a busy applier pauses no deadline.
+  /// The node serves an embedding program. Its machine may hang, so only an applier's progress moves a deadline.
   bool has_callers_ = false;
   wait_budget held_; ///< Each shard has its own account.
   instant now_;      ///< Of the last `flush`.
