@@ -1,10 +1,12 @@
 #include "actors/logging.hpp"
 
+#include "actors/log_quotes.hpp"
 #include "messages/library_names.hpp"
 #include "persistence/host_process.hpp"
 
 #include <spdlog/sinks/stdout_sinks.h>
 
+#include <algorithm>
 #include <utility>
 
 #if FMT_VERSION / 100 == 901
@@ -41,7 +43,45 @@ std::shared_ptr<spdlog::logger>& present() {
 
 bool has_server_names = false;
 
+/// Returns `text` as the value of a pair: in quotes, unless it is a plain word.
+std::string as_log_value(std::string_view text) {
+  const auto is_plain = [](char c) {
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9')
+        || c == '-' || c == '_' || c == '.';
+  };
+  return std::ranges::all_of(text, is_plain) ? std::string{text} : in_log_quotes(text);
+}
+
+/// Returns the pairs of `label` that `line` lacks. A line that begins with `peer=1 group=0` lacks only the cluster.
+std::string_view missing_pairs(std::string_view line, std::string_view label) {
+  if (!line.starts_with("peer=") || line.find(" group=") != line.find(' '))
+    return label;
+  return label.starts_with("self=") ? std::string_view{} : label.substr(0, label.rfind(" self="));
+}
+
 } // namespace
+
+void labelled_logger::write(spdlog::level::level_enum level, fmt::string_view format, fmt::format_args args) const {
+  auto line = fmt::vformat(format, args);
+  if (const auto label = log_scope::label())
+    if (const auto pairs = missing_pairs(line, *label); !pairs.empty())
+      (line += ' ') += pairs;
+  to_->log(level, spdlog::string_view_t{line});
+}
+
+log_label node_label(std::string_view cluster, peer_id self) {
+  const auto first = cluster.empty() ? "" : "cluster=" + as_log_value(cluster) + ' ';
+  return std::make_shared<const std::string>(first + "self=" + std::to_string(self.value()));
+}
+
+log_label group_label(group_id group) {
+  const auto label = log_scope::label();
+  return label ? std::make_shared<const std::string>(*label + " group=" + std::to_string(group.value())) : nullptr;
+}
+
+void print_fatal(const std::string& words, const log_label& label) {
+  print_to_stderr("troupe: " + words + (label ? " (" + *label + ")\n" : "\n"));
+}
 
 void log_server_names() {
   has_server_names = true;
@@ -51,8 +91,8 @@ std::string for_log(std::string_view text) {
   return has_server_names ? std::string{text} : with_library_names(std::string{text});
 }
 
-spdlog::logger& logs() {
-  return *present();
+labelled_logger logs() {
+  return labelled_logger{*present()};
 }
 
 std::shared_ptr<spdlog::logger> exchange_logs(std::shared_ptr<spdlog::logger> logger) {

@@ -17,7 +17,6 @@
 #include "messages/features.hpp"
 #include "messages/shard_map.hpp"
 #include "persistence/file_system.hpp"
-#include "persistence/host_process.hpp"
 #include "persistence/node_backup.hpp"
 #include "troupe/node.hpp"
 #include "troupe/node_port.hpp"
@@ -36,9 +35,11 @@ namespace troupe {
 namespace {
 
 /// The default. No destructors: actors are running, and nothing that was promised needs them.
-void end_process(const node_end& end) {
-  print_to_stderr("troupe: " + end.words + '\n');
-  std::_Exit(1);
+node_end_handler end_process(log_label label) {
+  return [label = std::move(label)](const node_end& end) {
+    print_fatal(end.words, label);
+    std::_Exit(1);
+  };
 }
 
 /// The code with which this thread has called `exit`. It is noted only once an `on_end` has been called.
@@ -68,6 +69,8 @@ void check_cluster_name(const node_config& config, const join_ticket& ticket) {
   const auto noted = data_directory::read_identity(*real_file_system(), config.data_directory);
   const bool has_joined = noted && noted->cluster == ticket.cluster && noted->ticket.empty();
   require(has_joined, words + ". Get a ticket from a member of \"" + own + "\", or correct the name");
+  const auto label = node_label(theirs, ticket.id);
+  const log_scope scope{label};
   logs().warn("event=cluster_name_ignored why={} remedy={}", in_log_quotes(words),
               in_log_quotes("this directory has joined " + theirs + ". If that is right, correct config.cluster"));
 }
@@ -241,12 +244,16 @@ node_config for_start(node_config config) try {
   rethrow_renamed();
 }
 
+log_label label_of(const node_config& config) {
+  return node_label(name_without_shards(config.cluster), config.id);
+}
+
 node_options checked_options(const node_config& config) {
   return options_of(config, nullptr, nullptr);
 }
 
 node_end_handler end_handler_of(const node_config& config) {
-  return [then = config.on_end ? config.on_end : end_process](node_end end) {
+  return [then = config.on_end ? config.on_end : end_process(label_of(config))](node_end end) {
     end.words = with_library_names(std::move(end.words));
     ::on_exit([](int code, void*) { own_exit_code = code; }, nullptr); // It runs before the static destructors.
     is_in_on_end = true;
@@ -318,7 +325,10 @@ struct node::inside {
                                        const typed_parts::typed_interface* typed = nullptr,
                                        const sharding::setup* sharded = nullptr) {
     const logger_guard guard;
-    return std::make_unique<inside>(given, for_start(std::move(config)), machine, typed, sharded);
+    config = for_start(std::move(config));
+    const auto label = label_of(config);
+    const log_scope scope{label};
+    return std::make_unique<inside>(given, config, machine, typed, sharded);
   }
 
   ~inside() { stop(); }

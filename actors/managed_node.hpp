@@ -2,6 +2,7 @@
 /// How a `node_config` is read, for `node` and `durable_peer` alike.
 #pragma once
 
+#include "actors/log_scope.hpp"
 #include "actors/running_node.hpp"
 #include "messages/library_names.hpp"
 #include "persistence/library_errors.hpp"
@@ -14,6 +15,9 @@ namespace troupe {
 /// Returns `config` with what its ticket says, and with absolute paths, which also hold after a `chdir`.
 /// Throws as the constructor of `node` does.
 [[nodiscard]] node_config for_start(node_config config);
+
+/// Returns the label for the node's log lines. `config` is a result of `for_start`.
+[[nodiscard]] log_label label_of(const node_config& config);
 
 /// Returns the options of a node without a state machine. Throws `std::invalid_argument` or `tls_error`.
 [[nodiscard]] node_options checked_options(const node_config& config);

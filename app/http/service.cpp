@@ -305,7 +305,10 @@ service::service(service_options options) {
   const auto& opened = std::get<listening_sockets>(listening);
   bound_ = {options.listen.host, opened.port};
   loop_ = std::make_shared<loop>(std::move(options), opened.sockets);
-  thread_ = std::thread{[this] { loop_->context().run(); }};
+  thread_ = std::thread{[this, label = log_scope::label()] {
+    const log_scope scope{label};
+    loop_->context().run();
+  }};
   ::pthread_setname_np(thread_.native_handle(), "troupe.http");
 }
 
