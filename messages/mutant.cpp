@@ -229,6 +229,7 @@ constexpr std::array rows{
     mutant_row{mutant::U18, "U18", "a committed command is overdue though commands finish", "-"},
     mutant_row{mutant::U19, "U19", "one call gets as many costly commands as cheap ones", "-"},
     mutant_row{mutant::U20, "U20", "reads behind a hung applier count against no limit", "-"},
+    mutant_row{mutant::U21, "U21", "the commands of one call or delivery show no progress", "-"},
 };
 
 } // namespace

@@ -237,6 +237,7 @@ enum class mutant : std::uint8_t {
   U18,
   U19,
   U20,
+  U21,
 };
 
 /// The one that is awake. It changes only while no node exists.

@@ -219,6 +219,7 @@
   each(U18, deadline_ignores_progress) \
   each(U19, calls_ignore_cost) \
   each(U20, reads_pile_up) \
+  each(U21, progress_hides_in_call) \
   each(W1, switches_version_early) \
   each(W2, snapshot_omits_version) \
   each(W3, message_before_version) \

@@ -313,7 +313,7 @@ void applier_core::deliver(service_delivery next) {
 }
 
 void applier_core::deliver_gathered() {
-  deliver(service_->take_commands(std::get<entries>(work_.front()).batches(), finished_, now_));
+  deliver(service_->take_commands(std::get<entries>(work_.front()).batches(), now_));
 }
 
 void applier_core::finish_front() {

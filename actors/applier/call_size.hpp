@@ -10,8 +10,8 @@
 
 namespace troupe {
 
-/// Progress shows only between calls, so a call should end soon. It should also be large, because a state machine may
-/// pay for each call. So the size begins at 1, and grows at most fourfold, until a call takes `goal`.
+/// Progress may show only between calls, so a call should end soon. It should also be large, because a state machine
+/// may pay for each call. So the size begins at 1, and grows at most fourfold, until a call takes `goal`.
 ///
 /// For example, with a goal of 1 s and commands of 20 ms, the calls get 1, 4, 16, 50, 50, ... commands.
 /// A smaller call gains nothing if each call syncs for 2 s. So the size also doubles while that hardly costs time.

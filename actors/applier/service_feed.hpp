@@ -34,14 +34,12 @@ public:
   [[nodiscard]] std::size_t count_gathered() const { return gathered_.size(); }
 
   /// Returns the gathered commands. There must be some, and `batches` must hold their bytes.
-  [[nodiscard]] applied_commands take_commands(const std::vector<entry_batch>& batches,
-                                               std::shared_ptr<finished_index> finished, instant now) {
+  [[nodiscard]] applied_commands take_commands(const std::vector<entry_batch>& batches, instant now) {
     under_way_ = {gathered_.back().index, gathered_.size(), now};
-    progress_mark before{std::move(finished), gathered_.front().index.before()};
     auto owner = std::make_shared<const std::vector<entry_batch>>(
         std::ranges::lower_bound(batches, gathered_.front().index, {}, &entry_batch::last),
         std::ranges::upper_bound(batches, gathered_.back().index, {}, &entry_batch::first));
-    return {self_, std::exchange(gathered_, {}), std::move(owner), std::move(before)};
+    return {self_, std::exchange(gathered_, {}), std::move(owner)};
   }
 
   /// Returns the state of the last `load`.

@@ -85,6 +85,8 @@ public:
   [[nodiscard]] bool is_yielding() const { return transfer_ && transfer_->least_applied; }
   /// Returns whether that follower is a connected voter with a sound disk.
   [[nodiscard]] bool could_lead(peer_id id) const;
+  /// Returns whether a committed entry has waited for that follower's applier for over an election timeout.
+  [[nodiscard]] bool lags_in_apply(peer_id id) const;
   /// Returns when the leader last reached a quorum; nothing until it has committed in its term.
   [[nodiscard]] std::optional<instant> up_to_date_at(instant now) const;
   /// Returns when a quorum last confirmed it, once it has committed in its term.
@@ -116,7 +118,6 @@ private:
   [[nodiscard]] std::optional<log_index> own_term_commit() const;
   [[nodiscard]] instant send_deadline() const;
 
-  [[nodiscard]] bool lags_in_apply(peer_id id) const;
   [[nodiscard]] peer_id successor(peer_id wanted, bool needs_all_entries = true) const;
   void advance_transfer();
 

@@ -8,10 +8,12 @@
 #include "troupe/shared_bytes.hpp"
 #include "troupe/types.hpp"
 
+#include <algorithm>
 #include <cstddef>
 #include <iterator>
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -21,7 +23,7 @@ namespace troupe {
 /// One or more committed commands, in order: `for (const auto& [index, term, command] : batch)`.
 ///
 /// Batches are cut differently at each replica, and at each restart. So a state must not depend on their sizes.
-/// Indices have gaps, as those of `applied_command` do.
+/// Indices have gaps, as those of `applied_command` do. Each step of a loop shows the peer that the service goes on.
 class applied_commands {
 public:
   struct entry {
@@ -30,7 +32,6 @@ public:
     std::string_view command; ///< Valid while the batch, or a copy of it, exists. No NUL follows it.
   };
 
-  /// Each step shows the peer that the service makes progress.
   class iterator {
   public:
     using value_type = entry;
@@ -42,7 +43,7 @@ public:
     iterator() = default;
     iterator(const applied_commands& batch, std::size_t at) : batch_{&batch}, at_{at} {}
 
-    [[nodiscard]] reference operator*() const { return (*batch_)[at_]; }
+    [[nodiscard]] reference operator*() const { return batch_->entries_[at_]; }
     [[nodiscard]] pointer operator->() const { return &**this; }
     iterator& operator++() {
       batch_->before_.note_finished(++at_);
@@ -62,9 +63,8 @@ public:
 
   applied_commands() = default;
   /// For a test of a service. The commands' bytes must stay valid for as long as `owner` is held.
-  applied_commands(peer_id peer, std::vector<entry> entries, std::shared_ptr<const void> owner,
-                   progress_mark before = {})
-      : peer_{peer}, entries_{std::move(entries)}, owner_{std::move(owner)}, before_{std::move(before)} {}
+  applied_commands(peer_id peer, std::vector<entry> entries, std::shared_ptr<const void> owner)
+      : peer_{peer}, entries_{std::move(entries)}, owner_{std::move(owner)} {}
 
   /// Returns whose service this is.
   [[nodiscard]] peer_id peer() const { return peer_; }
@@ -72,13 +72,26 @@ public:
   [[nodiscard]] iterator begin() const { return {*this, 0}; }
   [[nodiscard]] iterator end() const { return {*this, size()}; }
   [[nodiscard]] std::size_t size() const { return entries_.size(); }
-  [[nodiscard]] const entry& operator[](std::size_t at) const { return entries_[at]; }
+  [[nodiscard]] const entry& operator[](std::size_t at) const {
+    before_.note_finished(at);
+    return entries_[at];
+  }
   [[nodiscard]] const entry& front() const { return entries_.front(); }
   [[nodiscard]] const entry& back() const { return entries_.back(); }
 
-  /// Returns a command, or a part of one, as bytes that outlive the batch. That copies nothing.
-  /// But they hold the bytes of all the commands that came with it, so copy what you keep for long.
-  [[nodiscard]] shared_bytes share(std::string_view bytes) const { return {owner_, bytes}; }
+  /// Returns the command at `index`, as bytes that outlive the batch. Throws `std::out_of_range` if there is none.
+  /// That copies nothing. But they hold the bytes of the whole batch, so copy what you keep for long.
+  [[nodiscard]] shared_bytes share(log_index index) const {
+    const auto found = std::ranges::lower_bound(entries_, index, {}, &entry::index);
+    if (found == entries_.end() || found->index != index)
+      throw std::out_of_range{"applied_commands::share: the batch has no command at that index"};
+    return {owner_, found->command};
+  }
+
+  /// The applier calls this.
+  void show_progress_in(std::shared_ptr<finished_index> finished) {
+    before_ = {std::move(finished), front().index.before()};
+  }
 
 private:
   peer_id peer_;

@@ -69,7 +69,7 @@ private:
       sent_ = chance_.chance(50) ? left : 1 + chance_.below(left);
     std::vector<applied_commands::entry> piece{&*next_, &*next_ + sent_};
     for (const auto& [index, term, command] : piece)
-      hooks_.on_command({batch_->peer(), index, term, batch_->share(command)});
+      hooks_.on_command({batch_->peer(), index, term, batch_->share(index)});
     if (!service)
       return send(this, caf::tick_atom_v);
     request(service, caf::infinite, applied_commands{batch_->peer(), std::move(piece), batch_})

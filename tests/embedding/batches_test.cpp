@@ -11,7 +11,7 @@ namespace {
 batch_service_actor::behavior_type take_apart(batch_service_actor::pointer, const caf::actor& test) {
   return {[=](const applied_commands& batch) {
             for (const auto& [index, term, command] : batch)
-              caf::anon_send(test, applied_command{batch.peer(), index, term, batch.share(command)});
+              caf::anon_send(test, applied_command{batch.peer(), index, term, batch.share(index)});
           },
           [=](const installed_snapshot& m) { caf::anon_send(test, m); }};
 }

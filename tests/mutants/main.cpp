@@ -94,7 +94,7 @@ bool needs_healing(mutant awake) {
 
 /// Returns whether a mutant needs `play_slow_services`.
 bool needs_services(mutant awake) {
-  return awake == mutant::U13 || awake == mutant::U14 || awake == mutant::U20;
+  return awake == mutant::U13 || awake == mutant::U14 || awake == mutant::U20 || awake == mutant::U21;
 }
 
 /// Returns whether a mutant needs a sharded server.

@@ -95,17 +95,21 @@ TEST_CASE("Calls begin small, and grow until one takes its time") {
 TEST_CASE("Each step through a batch shows progress, but only once") {
   const auto finished = std::make_shared<finished_index>();
   applier_core core{peer_id{1}, {}, nullptr, 1, 1};
-  core.share_progress(finished);
   entry_block_builder block;
   for (const auto* each : {"a", "b", "c"})
     block.add(entry_kind::command, each);
   const auto logged = entry_batch::stamp(block.take(), term_number{1}, log_index{1}, 0);
   static_cast<void>(core.step(apply_entries{{logged}, {}}, began));
-  const auto batch = std::get<applied_commands>(core.step(work_on{}, began).to_service.value());
+  auto batch = std::get<applied_commands>(core.step(work_on{}, began).to_service.value());
   REQUIRE(batch.size() == 3);
   CHECK(batch.front().command.data() == (*logged.begin()).content.data());
+  CHECK(batch.share(log_index{2}).view() == "b");
+  CHECK_THROWS_AS(static_cast<void>(batch.share(log_index{4})), std::out_of_range);
+  batch.show_progress_in(finished);
+  CHECK(batch[1].command == "b");
+  CHECK(finished->get() == log_index{1});
   for (const auto& each : batch)
-    CHECK(finished->get() == each.index.before());
+    CHECK(finished->get() == std::max(each.index.before(), log_index{1}));
   for (const auto& each : batch)
     CHECK(finished->get() == std::max(each.index, log_index{3}));
 }

@@ -315,6 +315,17 @@ TEST_CASE_FIXTURE(service_leader, "A leader with a damaged snapshot hands over, 
     CHECK(fail_to_read(3) == 2);
     CHECK(fail_to_read(3) == 0);
   }
+  SUBCASE("not to one whose applier lags, if there is another") {
+    for (int turn = 0; turn < 4; ++turn) {
+      for (const std::uint64_t id : {2, 3}) {
+        follower_heard report{peer_id{id}, leader.state().term(), 1, log_index{21}, 0, leader.now()};
+        report.applied = log_index{id == 2 ? 1U : 21U};
+        leader.hears(report);
+      }
+      leader.wait(200ms);
+    }
+    CHECK(fail_to_read(3) == 3);
+  }
   SUBCASE("not if that voter's disk is full") {
     leader.hears(follower_heard{peer_id{2}, leader.state().term(), 1, log_index{21}, 0, leader.now(), true});
     CHECK(fail_to_read(3) == 0);

@@ -42,7 +42,7 @@ batch_service_actor::behavior_type keep_journal(batch_service_actor::pointer sel
               own->commands[index] = {term, std::string{command}};
               own->text += command;
               if (command == "keep")
-                own->kept.push_back(batch.share(command));
+                own->kept.push_back(batch.share(index));
               if (command == ".")
                 self->send(own->peer, take_snapshot{index, shared_bytes{own->text}});
             }
