@@ -49,6 +49,7 @@ public:
   void evicted(const std::string& key) override { gone_.insert(key); }
 
   void finish(const std::vector<peer_id>& healed) override {
+    has_finished_ = true;
     for (auto& each : journals_) {
       const auto read = each.seen.begin_read();
       static_cast<void>(judge(each, read, cluster_.demand(healed[chance_.below(healed.size())], {"GET", each.key})));
@@ -91,7 +92,7 @@ private:
     const auto key = key_in(chance_.roll(), "lasting");
     const auto look = [this, key, node, until = cluster_.unix_milliseconds(node) + 1'800'000](const call_end& end) {
       if (end.how == call_end::answered && end.reply.number == 0 && cluster_.are_clocks_right()
-          && cluster_.unix_milliseconds(node) < until && !gone_.contains(key))
+          && cluster_.unix_milliseconds(node) < until && !gone_.contains(key) && !has_finished_)
         cluster_.fail("D1: " + key + " is gone before its deadline, and all clocks are right");
     };
     const auto on_end = [this, key, look](const call_end& end) {
@@ -206,6 +207,7 @@ private:
   std::array<journal*, 2> in_use_{};
   std::deque<session> idle_sessions_;
   std::uint64_t sessions_ = 0;
+  bool has_finished_ = false; ///< `play_memory_story` may follow, which deletes all keys.
 };
 
 } // namespace
