@@ -46,8 +46,8 @@ bool has_server_names = false;
 /// Returns `text` as the value of a pair: in quotes, unless it is a plain word.
 std::string as_log_value(std::string_view text) {
   const auto is_plain = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9')
-        || c == '-' || c == '_' || c == '.';
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '-' || c == '_'
+        || c == '.';
   };
   return std::ranges::all_of(text, is_plain) ? std::string{text} : in_log_quotes(text);
 }
