@@ -8,7 +8,7 @@
 
 namespace troupe {
 
-/// Pairs that begin each line, such as `cluster=orders`. May be null.
+/// Pairs that end each line, such as `cluster=orders`. May be null.
 using log_label = std::shared_ptr<const std::string>;
 
 /// Sets the calling thread's label until the scope ends. An `on_loop` actor keeps the label that it was spawned under.

@@ -7,7 +7,14 @@ namespace troupe {
 /// A shared loop wakes the actors of other threads only behind its turn's output. Otherwise a woken thread would
 /// preempt it before its sends, and a burst of messages would wake their receiver again and again.
 ///
-/// This wakes them now. Call it before code that may take long, or wait for an actor. On other threads it does nothing.
-void empty_outbox();
+/// A user's code may wait for such an actor. So this wakes them now, and all later ones at once, until it is destroyed.
+/// On other threads it changes nothing.
+class outbox_bypass {
+public:
+  outbox_bypass();
+  ~outbox_bypass();
+  outbox_bypass(const outbox_bypass&) = delete;
+  outbox_bypass& operator=(const outbox_bypass&) = delete;
+};
 
 } // namespace troupe

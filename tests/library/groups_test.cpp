@@ -256,9 +256,8 @@ TEST_CASE("A bare peer's lines name its group, also if another node's callback h
   node maker{world.system, cluster_of("maker", 1, 1, world.disk).front(), std::make_shared<counter>()};
   std::promise<std::pair<shared_disk, peer_handle>> made;
   maker.read("", [&](const outcome&) {
-    auto parts = lone_parts(7, {}, std::make_shared<counter>()); // With a shared disk, `make` would block the loop.
-    parts.store = open_durable_log(world.disk / "own", {"own", parts.self, {parts.self}}, std::size_t{64} << 10);
-    made.set_value({lone_disk(world.system, world.disk), make(world.system, std::move(parts))});
+    const auto shared = lone_disk(world.system, world.disk); // `make` waits for its persister, within this callback.
+    made.set_value({shared, make(world.system, lone_parts(7, shared, std::make_shared<counter>()))});
   });
   const auto [disk, peer] = made.get_future().get();
   caf::anon_send(peer, begin{});

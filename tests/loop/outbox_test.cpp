@@ -7,6 +7,7 @@
 #include <chrono>
 #include <functional>
 #include <future>
+#include <optional>
 #include <thread>
 
 namespace troupe::outbox_test {
@@ -34,7 +35,7 @@ private:
   task work_;
 };
 
-enum class waits { in_handler, in_long_work, behind_empty_outbox };
+enum class waits { in_handler, in_long_work, in_bypass };
 
 /// An actor sends to an idle one, and waits. Returns whether the message has arrived meanwhile. It must arrive later.
 bool arrives_within(duration time, placement from, placement to, waits how) {
@@ -49,8 +50,9 @@ bool arrives_within(duration time, placement from, placement to, waits how) {
   const auto wait = [&] { result.set_value(arrived.wait_for(time) == std::future_status::ready); };
   const task send = [&](runner& self) {
     self.send(receiver, 1);
-    if (how == waits::behind_empty_outbox)
-      empty_outbox();
+    std::optional<outbox_bypass> bypass;
+    if (how == waits::in_bypass)
+      bypass.emplace();
     how == waits::in_long_work ? self.compute(wait) : wait();
   };
   caf::anon_send(spawn_at<runner, caf::actor>(system, from, send), 1);
@@ -66,7 +68,7 @@ TEST_CASE("A shared loop wakes other threads behind its turn, or before code tha
     CAPTURE(static_cast<int>(to));
     CHECK_FALSE(arrives_within(100ms, placement::io, to, waits::in_handler));
     CHECK(arrives_within(20s, placement::io, to, waits::in_long_work));
-    CHECK(arrives_within(20s, placement::io, to, waits::behind_empty_outbox));
+    CHECK(arrives_within(20s, placement::io, to, waits::in_bypass));
   }
 }
 
