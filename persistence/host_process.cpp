@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <cstdio>
 #include <initializer_list>
+#include <utility>
 
 namespace troupe {
 
@@ -25,12 +26,18 @@ void block_write_signals(sigset_t* mask_before) {
 }
 
 thread_local bool is_thread_covered = false;
+thread_local sigset_t uncovered_mask;
 
 } // namespace
 
 void write_signal_guard::cover_this_thread() {
-  block_write_signals(nullptr);
+  block_write_signals(&uncovered_mask);
   is_thread_covered = true;
+}
+
+void write_signal_guard::uncover_this_thread() {
+  if (std::exchange(is_thread_covered, false))
+    ::pthread_sigmask(SIG_SETMASK, &uncovered_mask, nullptr);
 }
 
 write_signal_guard::write_signal_guard() {

@@ -19,8 +19,10 @@ public:
   write_signal_guard(const write_signal_guard&) = delete;
   write_signal_guard& operator=(const write_signal_guard&) = delete;
 
-  /// Blocks both until this thread ends, so that its guards need no system call. Only for a thread of Troupe's own.
+  /// Keeps both blocked, so that this thread's guards need no system call. Only for a thread that runs no user's code.
   static void cover_this_thread();
+  /// Undoes that, if it was done. A mask would even outlast `exec`.
+  static void uncover_this_thread();
 
 private:
   sigset_t mask_before_{};
