@@ -103,8 +103,9 @@ TEST_CASE_FIXTURE(hosts<1>, "Batches: an error or a missing handler ends the pee
   };
   SUBCASE("an error") {
     const auto index = serve([](const applied_commands&) { return caf::make_error(caf::sec::invalid_argument); });
-    CHECK(reported_end(patience).c_str()
-          == doctest::Contains(("refused the batch of commands up to index " + std::to_string(index.value())).c_str()));
+    const auto place = std::to_string(index.value());
+    const auto words = "refused the batch of indices " + place + " to " + place;
+    CHECK(reported_end(patience).c_str() == doctest::Contains(words.c_str()));
   }
   SUBCASE("the plain form's handler") {
     serve([](const applied_command&) {});

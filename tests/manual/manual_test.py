@@ -144,8 +144,12 @@ class References(Case):
 
     def test_the_first_service_is_the_example(self) -> None:
         source = "".join((TOP / "examples/kv_service" / name).read_text() for name in ("service.hpp", "server.cpp"))
-        for quoted in blocks("docs/start/first-service.md", "cpp") + blocks("docs/develop/batches.md", "cpp"):
+        for quoted in blocks("docs/start/first-service.md", "cpp") + blocks("docs/develop/batches.md", "cpp")[:1]:
             self.assertIn(" ".join(quoted.split()), " ".join(source.split()))
+
+    def test_the_request_of_many_commands_is_compiled(self) -> None:
+        source = (TOP / "tests/scripted/batches_test.cpp").read_text()
+        self.assertIn(" ".join(blocks("docs/develop/batches.md", "cpp")[1].split()), " ".join(source.split()))
 
     def test_the_readme_and_the_first_peer_quote_the_compiled_example(self) -> None:
         source = (TOP / "examples/raft_peer/peer.cpp").read_text()

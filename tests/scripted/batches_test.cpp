@@ -54,11 +54,14 @@ batch_service_actor::behavior_type keep_journal(batch_service_actor::pointer sel
           }};
 }
 
-start_all request_of(const texts& commands) {
-  start_all request;
-  for (const auto& each : commands)
-    request.commands.emplace_back(each);
-  return request;
+/// The manual quotes this.
+void request_all(caf::event_based_actor* self, const peer_handle& peer, const std::vector<shared_bytes>& commands,
+                 std::vector<start_all_reply>& replies) {
+  troupe::start_all all{commands}; // Beyond 16,384 commands or 4 MiB, the rest is `busy`.
+  self->request(troupe::starter_of(peer), caf::infinite, std::move(all)).then([&](const troupe::start_all_reply& m) {
+    // The commands before commands[m.count] are at m.first, m.first + 1, and so on, in m.term.
+    replies.push_back(m);
+  });
 }
 
 texts numbered(std::size_t count, const std::string& prefix = "") {
@@ -83,9 +86,7 @@ struct journals {
     std::vector<start_all_reply> replies;
     system_->spawn([&](caf::event_based_actor* self) {
       for (const auto& each : lists)
-        self->request(starter_of(of[at].peer), caf::infinite, request_of(each)).then([&](const start_all_reply& m) {
-          replies.push_back(m);
-        });
+        request_all(self, of[at].peer, std::vector<shared_bytes>(each.begin(), each.end()), replies);
     });
     REQUIRE(cluster.run_until([&] { return replies.size() == lists.size(); }, 0s));
     return replies;
