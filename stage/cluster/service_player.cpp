@@ -1,8 +1,6 @@
 #include "stage/cluster/service_player.hpp"
 
-#include <chrono>
 #include <memory>
-#include <string>
 #include <utility>
 #include <vector>
 
@@ -45,8 +43,7 @@ public:
               batch_ = std::make_shared<applied_commands>(std::move(m));
               next_ = batch_->begin();
               applier_ = make_response_promise();
-              const std::chrono::microseconds delay{chance_.chance(25) ? chance_.below(20'000) : 0};
-              delayed_send(this, delay, caf::tick_atom_v);
+              send(this, caf::tick_atom_v);
               return applier_;
             },
             [this](caf::tick_atom) { send_piece(); },

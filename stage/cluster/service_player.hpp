@@ -17,7 +17,7 @@ struct service_hooks {
 
 [[nodiscard]] service_actor spawn_service_player(caf::actor_system& system, service_hooks hooks);
 
-/// `chance` cuts each batch into smaller ones. It also delays some, so that the next batch is larger.
+/// `chance` cuts each batch into smaller ones.
 [[nodiscard]] batch_service_actor spawn_batch_player(caf::actor_system& system, service_hooks hooks, dice chance);
 
 } // namespace troupe
