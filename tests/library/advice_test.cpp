@@ -36,8 +36,9 @@ std::string literals_of(const std::filesystem::path& source) {
 }
 
 bool names_the_server(std::string text) {
-  for (const std::string_view fine : {"troupe recover --help", "troupe recover", "troupe cert and --hosts",
-                                      "troupe cert node and a new --name", "troupe cert", "troupe data directory"})
+  for (const std::string_view fine :
+       {"troupe recover --help", "troupe recover", "troupe cert and --hosts", "troupe cert node and a new --name",
+        "troupe cert", "troupe data directory", "cluster=troupe"})
     while (text.find(fine) != std::string::npos)
       text.erase(text.find(fine), fine.size());
   for (const std::string_view start : {" --", "(--", "troupe ", "TROUPE "})
