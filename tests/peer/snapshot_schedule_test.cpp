@@ -319,6 +319,7 @@ TEST_CASE_FIXTURE(service_leader, "A leader with a damaged snapshot hands over, 
     for (int turn = 0; turn < 8; ++turn) {
       for (const std::uint64_t id : {2, 3}) {
         follower_heard report{peer_id{id}, leader.state().term(), 1, log_index{21}, 0, leader.now()};
+        report.times.emplace();
         report.applied = log_index{id == 2 ? 1U : 21U};
         leader.hears(report);
       }
