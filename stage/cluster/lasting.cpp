@@ -61,7 +61,9 @@ private:
       world_.note(trace_event::kind::strikes, id, [&] { return "each sync takes " + to_text(sync) + " more"; });
       world_.node(id).valve().fixed = sync;
     }
-    unit_ += quick >= quorum_ ? duration::zero() : 2 * sync;
+    // Any two nodes may be the quorum of a data group of three.
+    const bool is_quorum_quick = quick >= quorum_ && (!world_.is_sharded() || quick + 1 >= nodes_.size());
+    unit_ += is_quorum_quick ? duration::zero() : 2 * sync;
     disturb_and_settle();
     demand_service();
     for (const auto id : nodes_)
