@@ -7,6 +7,7 @@
 
 namespace troupe::role {
 
+/// One object is one attempt: a pre-vote, or an election. `raft::become` makes a new one for the next attempt.
 class candidate {
 public:
   /// The votes so far in the present term.
@@ -23,6 +24,7 @@ public:
   [[nodiscard]] next_role handle(const vote_reply& reply);
   /// Called when another candidate requests this peer's vote.
   void note_rival(const request_vote& request);
+  /// Called after each write that the disk has finished.
   [[nodiscard]] next_role note_durable();
   [[nodiscard]] next_role tick();
   [[nodiscard]] instant deadline() const { return asks_again_at_; }
@@ -34,15 +36,19 @@ public:
   }
 
 private:
+  [[nodiscard]] next_role start_pre_vote();
   void ask_for_votes();
+  [[nodiscard]] bool answers_this_attempt(const vote_reply& reply) const;
   [[nodiscard]] next_role count(peer_id voter, bool is_granted);
+  [[nodiscard]] bool answers_open_election(const vote_reply& reply) const;
+  [[nodiscard]] next_role count_late_vote(peer_id voter, bool is_granted);
 
   raft_state& peer_;
   bool is_pre_vote_;
   election_cause cause_;
-  std::uint64_t round_;
-  ballot votes_;
-  std::optional<election> open_;
+  std::uint64_t round_; ///< Names this attempt. Requests carry it, and replies echo it.
+  ballot votes_; ///< Of this attempt alone. In an election, it has the peer's own vote only once that is durable.
+  std::optional<election> open_; ///< Only in a pre-vote: the undecided election of the present term.
   instant began_at_ = peer_.now;
   instant asks_again_at_{};
 };

@@ -8,15 +8,22 @@
 
 namespace troupe::role {
 
+// A new leader knows nothing of its followers' logs. So matchIndex is 0, and each replicator first tries the end of the
+// leader's log (§5.3). Replicators send the AppendEntries and the heartbeats, and keep nextIndex.
 leader::leader(raft_state& peer) : peer_{peer} {
-  for (const auto id : peer_.members().members())
-    if (id != peer_.self) {
-      followers_[id] = {1, peer_.log.last_position(), peer_.rolled_back.contains(id) ? instant{} : peer_.now};
-      followers_[id].backlog = peer_.backlog; // The entries that wait here have waited as long there.
-    }
+  for (const auto id : peer_.members().members()) {
+    if (id == peer_.self)
+      continue;
+    auto& one = followers_[id];
+    one.probe_from = peer_.log.last_position();
+    if (!peer_.rolled_back.contains(id))
+      one.sent_at = peer_.now;   // The follower gets an election timeout to answer, before `tick` misses it.
+    one.backlog = peer_.backlog; // The entries that wait here have waited as long there.
+  }
   peer_.out.followers_changed = true;
   peer_.set_leader(peer_.self);
   static_cast<void>(keep_time());
+  // Older entries and all reads wait for a commit in this term. With a no-op, they need no client's command (§8).
   if (peer_.options.term_start_no_op)
     log_.append(single_entry(entry_kind::no_op));
 }
@@ -34,38 +41,45 @@ void leader::end(refusal why) {
   peer_.timer.restart(peer_.now); // A leader's election timer does not run.
 }
 
-// -- commands and reads ----------------------------------------------------------------------------------------------
+// -- commands (§5.3) -------------------------------------------------------------------------------------------------
 
-std::optional<refusal> leader::why_not_accept(block_size size) {
-  if (size.proposed > peer_.options.limits.proposal_bytes)
-    return refusal::too_large;
-  if ((!log_.can_accept(size.memory) && !TROUPE_MUTANT(unbounded_uncommitted)) || !has_disk_space_at_quorum())
-    return refusal::busy;
-  if (!keep_time())
-    return refusal::no_leader;
-  return std::nullopt;
-}
-
+// A leader appends a client's command to its own log first. It never changes or deletes an entry there (Figure 3).
 std::optional<refusal> leader::propose(entry_block block, bool has_requests) {
-  const auto why = why_not_accept(block_size::of(block));
+  const auto why = prepare_append(block_size::of(block));
   if (!why)
     log_.append(std::move(block), has_requests);
   return why;
 }
 
 std::optional<refusal> leader::gather(std::string_view command) {
-  const auto why = why_not_accept(block_size::of(command));
+  const auto why = prepare_append(block_size::of(command));
   if (!why)
     log_.gather(command);
   return why;
 }
 
+// Checks the limits, and sets log time. Returns why the block is refused, if it is.
+// The paper has no limits. But while commits are slower than clients, uncommitted entries would fill the memory.
+std::optional<refusal> leader::prepare_append(block_size size) {
+  if (size.proposed > peer_.options.limits.proposal_bytes)
+    return refusal::too_large;
+  const bool fits_memory = log_.can_accept(size.memory) || TROUPE_MUTANT(unbounded_uncommitted);
+  if (!fits_memory || !has_disk_space_at_quorum())
+    return refusal::busy;
+  const bool is_time_ready = keep_time();
+  if (!is_time_ready)
+    return refusal::no_leader;
+  return std::nullopt;
+}
+
 void leader::handle(const raft_event::evaluated& event) {
-  if (log_.append_evaluated(event))
+  const bool has_new_configuration = log_.append_evaluated(event);
+  if (has_new_configuration)
     adopt_configuration();
 }
 
-// Otherwise clients would wait for as long as disks are full. With no full disk, `tick` notices a lost quorum.
+// A command that no quorum can store is refused at once. Otherwise its client would wait for as long as disks are full.
+// With no full disk, `tick` notices a lost quorum.
 bool leader::has_disk_space_at_quorum() const {
   const auto has_room = [this](peer_id id) {
     return id == peer_.self || (!followers_.at(id).is_disk_full && is_connected(followers_.at(id)));
@@ -74,86 +88,39 @@ bool leader::has_disk_space_at_quorum() const {
   return !peer_.room.is_full && (!is_any_full || is_quorum(peer_.members(), has_room));
 }
 
-std::optional<refusal> leader::read(const raft_event::read& request) {
-  if (reads_.size() + pair_reads_.size() >= peer_.options.limits.waiting_reads)
-    return refusal::busy;
-  if (const auto found = followers_.find(request.for_follower); found != followers_.end()) {
-    found->second.reads_until = peer_.now + peer_.options.times.heartbeat;
-    has_needed_spare_ = std::exchange(found->second.spare.writes, false) || has_needed_spare_;
-  }
-  if (is_confirmed_by_pair(request))
-    pair_reads_.push_back({request.ticket, peer_.commit});
-  else
-    reads_.add(request.ticket, peer_.now);
-  read_at_ = peer_.now;
-  return std::nullopt;
-}
-
-// The follower and this leader were both in this term after the read began. If they are a quorum, no later term had a
-// leader then. See docs/decisions/0046-follower-reads.md.
-bool leader::is_confirmed_by_pair(const raft_event::read& request) const {
-  if (request.follower_term == term_number{} || !peer_.history.hears(request.for_follower)
-      || peer_.rolled_back.contains(request.for_follower))
-    return false;
-  const auto is_of_pair = [&](peer_id id) { return id == peer_.self || id == request.for_follower; };
-  return (request.follower_term == peer_.term() || TROUPE_MUTANT(any_term_confirms_read))
-      && (own_term_commit() || TROUPE_MUTANT(pair_reads_before_commit))
-      && (!are_members_changing() || TROUPE_MUTANT(pair_reads_during_change))
-      && (is_quorum(peer_.members(), is_of_pair) || TROUPE_MUTANT(any_pair_confirms_read));
-}
-
-// Under a lease, a round is opened only to renew it. So a lease ends when no reads come.
-void leader::flush(instant lease_time) {
-  flushes_ = true;
-  const bool takes_lease = reads_.has_fresh() && may_lease();
-  const bool is_leased = takes_lease && read_lease_.holds(lease_time);
-  has_update_ = (!is_leased || read_lease_.is_renewal_due(lease_time)) && reads_.open_round(own_term_commit());
-  if (has_update_ && takes_lease)
-    read_lease_.request(reads_.round(), lease_time);
-  if (has_update_)
-    confirm_reads(); // A leader alone is its own quorum.
-  if (is_leased) {
-    peer_.counters.lease_reads += reads_.size();
-    reads_.confirm_all(TROUPE_MUTANT(lease_read_ignores_commit) ? log_index{} : peer_.commit,
-                       peer_.out.confirmed_reads);
-  }
-  peer_.out.confirmed_reads.insert(peer_.out.confirmed_reads.end(), pair_reads_.begin(), pair_reads_.end());
-  pair_reads_.clear();
-  has_update_ = std::exchange(has_needed_spare_, false) || has_update_;
-}
-
-// While members change, the voters who have promised may cease to be a quorum.
-bool leader::may_lease() const {
-  return read_lease_.is_enabled() && has_feature(peer_.levels.in_force, feature::read_leases) && own_term_commit()
-      && (!are_members_changing() || TROUPE_MUTANT(lease_during_member_change));
-}
-
-// Entries go to the leader's disk and to the followers at the same time (thesis 10.2.1).
+// Entries go to the leader's disk and to the followers at the same time (thesis 10.2.1). `advance` makes that safe.
 bool leader::finish_step() {
   pace_.note(std::max(peer_.commit, before_term_), peer_.log.last_index(), peer_.now);
-  const bool writes = std::exchange(flushes_, false) || peer_.disk.has_more_than_entries(peer_.vote);
+  const bool writes = flushes_ || peer_.disk.has_more_than_entries(peer_.vote);
   auto entries = writes ? peer_.disk.unwritten() : std::vector<entry_batch>{};
-  if (std::exchange(has_update_, false) || peer_.out.commit_advanced || !entries.empty()) {
+  if (has_update_ || peer_.out.commit_advanced || !entries.empty()) {
     peer_.out.news = {send_deadline(), peer_.commit, peer_.log.last_index(), reads_.round(), std::move(entries)};
     peer_.out.news->is_idle = is_idle();
     peer_.out.news->time_base = peer_.clock.base();
     peer_.out.news->read_lease = read_lease_.length_for(reads_.round());
   }
+  flushes_ = false;
+  has_update_ = false;
   return writes;
 }
 
-// -- what followers prove --------------------------------------------------------------------------------------------
+// -- replies and commits (§5.3, §5.4.2) ------------------------------------------------------------------------------
 
+// A stale reply changes nothing: it is dropped, and only shows in the statistics. A reply is stale if its term is
+// older, or if it answers a replicator that has been replaced since (`begin_repair` has an example).
+//
+// For example, node 2 acknowledges index 3 in term 1, and that reply is delayed. The leader restarts without entry 3,
+// wins term 2, and appends another entry 3. If the old reply counted, it would commit an entry that only it has.
+//
+// A reply that is merely late counts, because within a term a follower keeps what it has acknowledged. It can raise
+// `match`, and never lowers it. A reply of a higher term does not get here: it has deposed the leader (`raft::admit`).
 bool leader::is_current(peer_id id, term_number term, std::uint32_t incarnation) const {
   const auto found = followers_.find(id);
   const bool is_of_this_term = term == peer_.term() || TROUPE_MUTANT(R15);
   return is_of_this_term && found != followers_.end() && found->second.incarnation == incarnation;
 }
 
-// Returns whether a follower's reply counts. `lost` identifies a loss of entries that awaits its repair, or is 0.
-// For example, a follower has acknowledged index 90, and restarts with a log that damage has cut to 70.
-// Its first reply names a new loss. So `match` falls to 0, and a new replicator probes.
-// An older reply for 90 that arrives later has the old incarnation, and is dropped.
+// `lost` is usually 0. Otherwise it identifies a loss of entries on the follower's disk, which awaits its repair.
 bool leader::admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost) {
   if (!is_current(about.from, about.term, incarnation) || !peer_.history.hears(about.from)
       || peer_.rolled_back.contains(about.from)) {
@@ -162,31 +129,18 @@ bool leader::admit(const envelope& about, std::uint32_t incarnation, std::uint64
   }
   auto& one = followers_.at(about.from);
   one.has_hung_up = false;
-  // Replies may overtake each other: one that names a known loss may be from before its repair.
-  one.can_vote = lost == 0 || (one.can_vote && lost == one.repair.lost);
-  if (lost == 0 || lost == one.repair.lost)
+  if (lost == 0) {
+    one.can_vote = true;
     return true;
-  one.match = {}; // The follower may have lost acknowledged entries, even those of replies under way.
-  one.repair = {lost, peer_.log.last_index()};
-  peer_.warn("event=follower_lost follower=", about.from, " repaired_at=", one.repair.until);
-  restart_replicator(about.from);
+  }
+  // Replies may overtake each other: one that names a known loss may be from before its repair. So `can_vote` stays.
+  if (lost == one.repair.lost)
+    return true;
+  begin_repair(about.from, lost);
   return false;
 }
 
-void leader::restart_replicator(peer_id id) {
-  if (const auto found = followers_.find(id); found != followers_.end()) {
-    peer_.info("event=replicator_restarted follower=", id);
-    ++found->second.incarnation;
-    found->second.probe_from = peer_.log.last_position();
-    has_update_ = peer_.out.followers_changed = true;
-  }
-}
-
-void leader::note_closed_link(peer_id id) {
-  if (followers_.contains(id))
-    followers_.at(id).has_hung_up = true;
-}
-
+// A reply raises the follower's matchIndex (§5.3). Replies may come in any order, so each mark only rises.
 next_role leader::handle(const follower_heard& report) {
   TROUPE_ASSERT(report.match <= peer_.log.last_index(), "a follower proves only what it was sent",
                 "peer " + text(report.follower) + " is said to have entry " + text(report.match)
@@ -196,45 +150,41 @@ next_role leader::handle(const follower_heard& report) {
   if (report.is_rolled_back || peer_.rolled_back.contains(report.follower))
     return {};
   auto& one = followers_.at(report.follower);
-  if (report.times && report.sent_at >= one.sent_at) { // A reply that has waited for the disk has an old index.
-    if (one.applied && report.applied > one.applied)
-      one.applied_at = peer_.now;
-    one.applied = report.applied;
-    one.backlog.note_applied(report.applied.value_or(peer_.commit));
-  }
-  // Those who made up the newest quorum stay needed until a newer one forms: so a quorum is always served at once.
-  if (report.match > one.match)
-    one.spare.writes = report.match <= peer_.commit && peer_.now >= one.reads_until;
-  if (report.read_round > one.read_round)
-    one.spare.reads = report.read_round <= acknowledged_round_;
+  note_applied(one, report); // These two compare the report with the marks as they were.
+  note_if_spare(one, report);
   one.match = std::max(one.match, report.match);
   one.sent_at = std::max(one.sent_at, report.sent_at);
   one.read_round = std::max(one.read_round, report.read_round);
   one.is_disk_full = report.is_disk_full;
   if (report.times) {
     one.confirmed_at = std::max(one.confirmed_at, report.sent_at);
-    if (read_lease_.is_granted_by(report.times->lease))
-      one.lease_round = std::max(one.lease_round, report.read_round);
-    if (TROUPE_MUTANT(lease_without_quorum))
-      read_lease_.grant(one.lease_round);
+    note_lease_promise(one, report);
     time_.note_reply(report.follower, *report.times, report.sent_at, one.clock);
   }
   refill_rolled_back();
   return advance();
 }
 
-// Only an entry of the leader's own term is committed by counting (§5.4.2). Its own copy counts once it is durable.
+// A leader commits an entry of its own term once a majority has it (§5.3). All entries before it commit with it.
+// An entry of an older term is never committed by counting (§5.4.2), because voters compare last terms, not copies.
 //
 // For example (Figure 8), the leader of term 4 copies entry 2, of term 2, to a majority. That entry is not safe yet:
 // a node whose entry 2 has term 3 can still be elected, and overwrite it. Once entry 3, of term 4, is on a majority,
 // that node cannot win. Both entries then commit together.
+//
+// The leader's own copy counts only once it is durable. Otherwise a power cut could leave that entry on a minority.
 next_role leader::advance() {
-  const auto own = TROUPE_MUTANT(counts_unsynced_entry) ? peer_.log.last_index() : peer_.disk.durable_last();
+  auto own = peer_.disk.durable_last();
+  if (TROUPE_MUTANT(counts_unsynced_entry))
+    own = peer_.log.last_index();
   auto held = at_quorum(&follower_progress::match, own);
   if (TROUPE_MUTANT(joint_ignores_old_voters))
     held = majority_value(peer_.members().incoming,
                           [&](auto id) { return id == peer_.self ? own : followers_[id].match; });
-  if (held > peer_.commit && (peer_.log.term_at(held) == peer_.term() || TROUPE_MUTANT(commits_old_term)))
+  bool commits = held > peer_.commit && peer_.log.term_at(held) == peer_.term();
+  if (TROUPE_MUTANT(commits_old_term))
+    commits = held > peer_.commit;
+  if (commits)
     peer_.set_commit(held);
   log_.forget_committed();
   confirm_reads();
@@ -242,22 +192,181 @@ next_role leader::advance() {
   return advance_change();
 }
 
-std::optional<log_index> leader::own_term_commit() const {
-  return peer_.commit > before_term_ || TROUPE_MUTANT(reads_before_first_commit) ? std::optional{peer_.commit}
-                                                                                 : std::nullopt;
+// The applied index helps to choose a successor. Only the newest reply counts: one that has waited has an old index.
+void leader::note_applied(follower_progress& one, const follower_heard& report) {
+  if (!report.times || report.sent_at < one.sent_at)
+    return;
+  if (one.applied && report.applied > one.applied)
+    one.applied_at = peer_.now;
+  one.applied = report.applied;
+  one.backlog.note_applied(report.applied.value_or(peer_.commit));
 }
 
+// A follower is spare if the quorum was complete before its reply came. It then gets fewer and larger requests.
+// Those who made up the newest quorum stay needed until a newer one forms: so a quorum is always served at once.
+void leader::note_if_spare(follower_progress& one, const follower_heard& report) {
+  if (report.match > one.match)
+    one.spare.writes = report.match <= peer_.commit && peer_.now >= one.reads_until;
+  if (report.read_round > one.read_round)
+    one.spare.reads = report.read_round <= acknowledged_round_;
+}
+
+// -- reads (§8, thesis 6.4) ------------------------------------------------------------------------------------------
+
+// A read must see each write that was acknowledged before the read began. It needs no log entry, given three things:
+//
+// 1. The leader has committed in its own term (`own_term_commit`). Its commit index then covers all earlier terms.
+// 2. No newer leader had been elected when the read arrived. To prove that, `flush` opens a round after the read:
+//    the next AppendEntries carry a new number, and followers echo it. `confirm_reads` waits for a majority of echoes.
+//    A newer leader's voters are a majority, too. They have left this term, and so would not echo.
+// 3. The state machine has applied the log up to that commit index. The caller waits for this, and then reads.
+//
+// For example, leader 1 is cut off with x = 1. The others elect node 2, and commit x = 2. Node 1 still takes itself for
+// the leader, and would answer 1. But no majority echoes its round, so that read fails.
+//
+// Two shortcuts prove the second point without a round: `is_confirmed_by_pair`, and a lease (`may_lease`).
+std::optional<refusal> leader::read(const raft_event::read& request) {
+  if (reads_.size() + pair_reads_.size() >= peer_.options.limits.waiting_reads)
+    return refusal::busy;
+  note_reading_follower(request.for_follower);
+  if (is_confirmed_by_pair(request))
+    pair_reads_.push_back({request.ticket, peer_.commit});
+  else
+    reads_.add(request.ticket, peer_.now);
+  read_at_ = peer_.now;
+  return std::nullopt;
+}
+
+// Returns the commit index, or nothing until an entry of this term is committed. Before that, the index may be too low.
+// For example, the old leader commits entry 9, answers its client, and dies. This log has entry 9, at commit index 8.
+std::optional<log_index> leader::own_term_commit() const {
+  const bool has_committed_in_term = peer_.commit > before_term_;
+  if (has_committed_in_term || TROUPE_MUTANT(reads_before_first_commit))
+    return peer_.commit;
+  return std::nullopt;
+}
+
+// All entries since the last flush share one write, and all reads share one round.
+// Under a lease, a round is opened only to renew it. So a lease ends when no reads come.
+void leader::flush(instant lease_time) {
+  flushes_ = true;
+  const bool takes_lease = reads_.has_fresh() && may_lease();
+  const bool is_leased = takes_lease && read_lease_.holds(lease_time);
+  const bool needs_round = reads_.has_fresh() && (!is_leased || read_lease_.is_renewal_due(lease_time));
+  if (needs_round) {
+    reads_.open_round(own_term_commit());
+    if (takes_lease)
+      read_lease_.request(reads_.round(), lease_time);
+    confirm_reads(); // A leader alone is its own quorum.
+  }
+  if (is_leased)
+    confirm_leased_reads();
+  confirm_pair_reads();
+  has_update_ = needs_round || has_needed_spare_;
+  has_needed_spare_ = false;
+}
+
+// Confirms the reads whose round a quorum has echoed. The leader counts as an echo of its newest round.
 void leader::confirm_reads() {
   if (read_lease_.awaits_promises())
     read_lease_.grant(at_quorum(&follower_progress::lease_round, reads_.round()));
   acknowledged_round_ = at_quorum(&follower_progress::read_round, reads_.round());
-  peer_.out.confirmed_reads =
-      reads_.confirm(TROUPE_MUTANT(reads_without_quorum) ? reads_.round() : acknowledged_round_, own_term_commit());
+  auto round = acknowledged_round_; // A quorum has echoed it.
+  if (TROUPE_MUTANT(reads_without_quorum))
+    round = reads_.round();
+  peer_.out.confirmed_reads = reads_.confirm(round, own_term_commit());
 }
 
-// -- followers that were rolled back (docs/decisions/0047-slow-parts.md)
-// -------------------------------------------------
+// A follower's read waits for that follower's own log. So it needs new entries without delay, and is not spare.
+void leader::note_reading_follower(peer_id id) {
+  const auto found = followers_.find(id);
+  if (found == followers_.end())
+    return;
+  auto& one = found->second;
+  one.reads_until = peer_.now + peer_.options.times.heartbeat;
+  if (one.spare.writes)
+    has_needed_spare_ = true;
+  one.spare.writes = false;
+}
 
+// A follower's request for a read names its term, and so is as good as an echo. Of three voters, the two are a quorum.
+// Both were in this term after the read began, so no later term had a leader then.
+// See docs/decisions/0046-follower-reads.md.
+bool leader::is_confirmed_by_pair(const raft_event::read& request) const {
+  const auto follower = request.for_follower;
+  if (request.follower_term == term_number{} || !peer_.history.hears(follower) || peer_.rolled_back.contains(follower))
+    return false;
+  if (request.follower_term != peer_.term() && !TROUPE_MUTANT(any_term_confirms_read))
+    return false;
+  if (!own_term_commit() && !TROUPE_MUTANT(pair_reads_before_commit))
+    return false;
+  if (are_members_changing() && !TROUPE_MUTANT(pair_reads_during_change))
+    return false;
+  const auto is_of_pair = [&](peer_id id) { return id == peer_.self || id == follower; };
+  return is_quorum(peer_.members(), is_of_pair) || TROUPE_MUTANT(any_pair_confirms_read);
+}
+
+void leader::confirm_pair_reads() {
+  peer_.out.confirmed_reads.insert(peer_.out.confirmed_reads.end(), pair_reads_.begin(), pair_reads_.end());
+  pair_reads_.clear();
+}
+
+// With a lease, a quorum has promised to elect nobody for a short time. Reads need no round until then (thesis 6.4.1).
+// That trusts the rates of the clocks, so leases are off by default. See `read_lease`.
+// There is no lease while members change, because the voters who have promised may cease to be a quorum.
+// A transfer ends it, too: see `ask_successor`.
+bool leader::may_lease() const {
+  if (!read_lease_.is_enabled() || !has_feature(peer_.levels.in_force, feature::read_leases) || !own_term_commit())
+    return false;
+  return !are_members_changing() || TROUPE_MUTANT(lease_during_member_change);
+}
+
+// One promise makes no lease. `confirm_reads` grants it, once a quorum has promised.
+void leader::note_lease_promise(follower_progress& one, const follower_heard& report) {
+  if (read_lease_.is_granted_by(report.times->lease))
+    one.lease_round = std::max(one.lease_round, report.read_round);
+  if (TROUPE_MUTANT(lease_without_quorum))
+    read_lease_.grant(one.lease_round);
+}
+
+void leader::confirm_leased_reads() {
+  peer_.counters.lease_reads += reads_.size();
+  auto index = peer_.commit;
+  if (TROUPE_MUTANT(lease_read_ignores_commit))
+    index = {};
+  reads_.confirm_all(index, peer_.out.confirmed_reads);
+}
+
+// -- followers that have lost entries --------------------------------------------------------------------------------
+
+// The paper assumes that a disk keeps what it has stored. Here a follower may declare a loss, and `match` then falls.
+//
+// For example, a follower has acknowledged index 90, and restarts with a log that damage has cut to 70.
+// Its first reply names a new loss. So `match` falls to 0, and a new replicator probes.
+// An older reply for 90 that arrives later has the old incarnation, and is dropped.
+// The follower votes again once it has all that this log has now (`follower::finish_repair`).
+void leader::begin_repair(peer_id id, std::uint64_t lost) {
+  auto& one = followers_.at(id);
+  one.can_vote = false;
+  one.match = {};
+  one.repair = {lost, peer_.log.last_index()};
+  peer_.warn("event=follower_lost follower=", id, " repaired_at=", one.repair.until);
+  restart_replicator(id);
+}
+
+void leader::restart_replicator(peer_id id) {
+  if (const auto found = followers_.find(id); found != followers_.end()) {
+    peer_.info("event=replicator_restarted follower=", id);
+    ++found->second.incarnation;
+    found->second.probe_from = peer_.log.last_position();
+    peer_.out.followers_changed = true;
+    has_update_ = true;
+  }
+}
+
+// A rollback is a loss that the follower does not know of, as after a revert of its machine to an earlier image.
+// Its replicator notices that acknowledged entries are missing. See docs/decisions/0047-slow-parts.md.
+//
 // The follower may also have forgotten a vote, or a promise. So nothing counts that it has sent, or sends from now on.
 // It still gets heartbeats, which keep it from standing for election.
 //
@@ -265,8 +374,9 @@ void leader::confirm_reads() {
 // Then node 2 is reverted to term 7, and node 1 wakes. With node 2's help, node 1 would commit another entry 50.
 // Node 1 remembers the rollback after it has stepped down, or node 2 would elect it in term 8.
 void leader::note_rollback(peer_id id) {
-  if (!peer_.rolled_back.emplace(id, peer_.now).second)
+  if (peer_.rolled_back.contains(id))
     return;
+  peer_.rolled_back.emplace(id, peer_.now);
   auto& one = followers_.at(id);
   peer_.warn("event=follower_rolled_back follower=", id, " acknowledged=", one.match,
              " why=\"it lacks entries that it has acknowledged, as after a revert of its machine\""
@@ -276,6 +386,7 @@ void leader::note_rollback(peer_id id) {
   refill_rolled_back();
 }
 
+// A follower that was rolled back counts again once its forgotten votes are known to be harmless.
 // A later term's leader had a quorum, which includes a voter that was not rolled back. That voter never answers in
 // this term again. So if all such voters have done so since the rollback, the forgotten votes have elected nobody.
 // A voter with a damaged disk is no witness. While members change, another set of voters may have held an election.
@@ -289,13 +400,69 @@ void leader::refill_rolled_back() {
     const auto& [id, one] = each;
     return is_suspect(id) || !peer_.members().is_voter(id) || (one.can_vote && one.confirmed_at > noticed_at);
   });
-  if ((have_all_answered && !are_members_changing() && !is_quorum(peer_.members(), is_suspect))
-      || TROUPE_MUTANT(rollback_refilled_at_once))
-    for (const auto& each : std::exchange(suspects, {}))
-      restart_replicator(each.first);
+  const bool is_harmless = have_all_answered && !are_members_changing() && !is_quorum(peer_.members(), is_suspect);
+  if (!is_harmless && !TROUPE_MUTANT(rollback_refilled_at_once))
+    return;
+  for (const auto& each : suspects)
+    restart_replicator(each.first);
+  suspects.clear();
 }
 
 // -- staying leader --------------------------------------------------------------------------------------------------
+
+// A leader that no quorum has answered for an election timeout steps down (thesis 6.2).
+// For example, leader 1 can send, but receives nothing. It commits nothing, and its heartbeats prevent an election.
+next_role leader::tick(bool was_paused) {
+  const auto now = peer_.now;
+  const auto& times = peer_.options.times;
+  if (now < looks_at_)
+    return {};
+  looks_at_ = is_idle() ? next_idle_beat(now, times.idle_heartbeat) : now + times.heartbeat;
+  bool has_quorum = at_quorum(&follower_progress::sent_at, now) > now - times.election_timeout_max;
+  if (TROUPE_MUTANT(no_check_quorum))
+    has_quorum = true;
+  const bool is_stalled = now >= send_deadline();
+  if (is_stalled || !has_quorum) {
+    const auto* reason = is_stalled ? "disk_stalled" : "no_quorum";
+    peer_.warn("event=step_down reason=", was_paused ? "paused" : reason);
+    return {next_role::follower};
+  }
+  const auto next = yield_if_full();
+  if (next.what != next_role::same)
+    return next;
+  expire_reads();
+  renew_recent_commit();
+  static_cast<void>(keep_time());
+  measure_followers();
+  has_update_ = true; // The update renews the replicators' `send_deadline`, so their heartbeats go on.
+  advance_transfer();
+  return {};
+}
+
+void leader::expire_reads() {
+  for (const auto ticket : reads_.expire(peer_.now - peer_.options.client_deadline))
+    peer_.out.failed_reads.push_back({ticket, refusal::not_ready});
+}
+
+// Under load, a healthy follower may always lack the newest commit. So `is_caught_up` asks for a slightly older one.
+void leader::renew_recent_commit() {
+  if (peer_.now - recent_commit_at_ < peer_.options.times.election_timeout_min)
+    return;
+  recent_commit_ = std::max(recent_commit_, peer_.commit);
+  recent_commit_at_ = peer_.now;
+}
+
+void leader::measure_followers() {
+  for (auto& [id, one] : followers_) {
+    one.clock.error = peer_.clock.error_of(id, peer_.now);
+    one.backlog.note_commit(peer_.commit, peer_.now);
+  }
+}
+
+void leader::note_closed_link(peer_id id) {
+  if (followers_.contains(id))
+    followers_.at(id).has_hung_up = true;
+}
 
 // Replicators send nothing after this time, so a leader whose disk hangs is replaced. A full disk does not count:
 // the leader still answers reads, and transfers leadership as soon as a follower has disk space.
@@ -340,36 +507,6 @@ bool leader::is_idle() const {
   return std::ranges::all_of(followers_, [&](const auto& each) {
     return each.second.match == peer_.log.last_index() && each.second.sent_at > peer_.now - times.election_timeout_min;
   });
-}
-
-next_role leader::tick(bool was_paused) {
-  const auto now = peer_.now;
-  const auto& times = peer_.options.times;
-  if (now < looks_at_)
-    return {};
-  looks_at_ = is_idle() ? next_idle_beat(now, times.idle_heartbeat) : now + times.heartbeat;
-  // A leader that no quorum answers steps down (thesis 6.2).
-  const bool has_quorum = at_quorum(&follower_progress::sent_at, now) > now - times.election_timeout_max;
-  if (const bool is_stalled = now >= send_deadline(); is_stalled || (!has_quorum && !TROUPE_MUTANT(no_check_quorum))) {
-    peer_.warn("event=step_down reason=", was_paused ? "paused" : is_stalled ? "disk_stalled" : "no_quorum");
-    return {next_role::follower};
-  }
-  if (const auto next = yield_if_full(); next.what != next_role::same)
-    return next;
-  for (const auto ticket : reads_.expire(now - peer_.options.client_deadline))
-    peer_.out.failed_reads.push_back({ticket, refusal::not_ready});
-  if (now - recent_commit_at_ >= times.election_timeout_min) {
-    recent_commit_ = std::max(recent_commit_, peer_.commit);
-    recent_commit_at_ = now;
-  }
-  static_cast<void>(keep_time());
-  for (auto& [id, one] : followers_) {
-    one.clock.error = peer_.clock.error_of(id, now);
-    one.backlog.note_commit(peer_.commit, now);
-  }
-  has_update_ = true;
-  advance_transfer();
-  return {};
 }
 
 } // namespace troupe::role

@@ -13,16 +13,18 @@ namespace troupe::role {
 
 /// What a leader knows of another member.
 struct follower_progress {
-  std::uint32_t incarnation = 1; ///< Identifies the follower's present replicator.
+  std::uint32_t incarnation = 1; ///< Identifies the follower's present replicator. Replies to another one are stale.
   log_position probe_from;       ///< That replicator's first request starts after this entry.
   instant sent_at{};             ///< When the newest answered request was sent.
-  log_index match{};             ///< Its log is durably equal to the leader's up to here (Figure 2, matchIndex).
-  std::uint64_t read_round = 0;  ///< The newest read round that the follower has echoed.
-  troupe::repair repair{};       ///< The last loss that it declared, and how far it must be repaired.
-  bool can_vote = true;          ///< False from that loss until the follower reports its log repaired.
+  /// matchIndex (Figure 2): its log is durably equal to the leader's up to here.
+  /// It falls only if the follower has lost entries. See `leader::begin_repair` and `leader::note_rollback`.
+  log_index match{};
+  std::uint64_t read_round = 0; ///< The newest read round that the follower has echoed.
+  troupe::repair repair{};      ///< The last loss that it declared, and how far it must be repaired.
+  bool can_vote = true;         ///< False from that loss until the follower reports its log repaired.
   bool is_disk_full = false;
-  bool has_hung_up = true; ///< It has not answered this leader yet, or its link has closed since.
-  spare_for spare = {};
+  bool has_hung_up = true;  ///< It has not answered this leader yet, or its link has closed since.
+  spare_for spare = {};     ///< See `leader::note_if_spare`.
   instant reads_until = {}; ///< It has reads that wait for its own log, so it is not spare until then.
   instant confirmed_at{};   ///< Like `sent_at`, and never raised by a mere sign of life.
   follower_clock clock = {};
@@ -32,6 +34,7 @@ struct follower_progress {
   instant applied_at{};                  ///< When `applied` last rose.
 };
 
+/// One object leads one term. It sends no entries itself: one replicator per follower does (actors/replicator).
 /// Transfers of leadership are in leader_transfer.cpp, and changes of members in leader_members.cpp.
 /// The trials before them are in leader_trials.cpp.
 /// `leader_log` holds scripts back, and `time_keeper` sets clocks.
@@ -96,30 +99,50 @@ public:
   [[nodiscard]] bool has_disk_space_at_quorum() const;
 
 private:
-  [[nodiscard]] std::optional<refusal> why_not_accept(block_size size);
   struct transfer {
-    peer_id wanted; ///< `nobody`: whoever can.
-    instant until;  ///< The leader gives up then, because nobody is served meanwhile.
-    std::optional<log_index> least_applied = {};
-    std::vector<peer_id> asked = {};
-    instant asked_at{};
+    peer_id wanted;                              ///< `nobody`: whoever can.
+    instant until;                               ///< The leader gives up then, because nobody is served meanwhile.
+    std::optional<log_index> least_applied = {}; ///< The successor must have applied it, unless one is `wanted`.
+    std::vector<peer_id> asked = {};             ///< Who was sent `timeout_now`, once for each time.
+    instant asked_at{};                          ///< When the last of them was.
   };
 
-  /// Returns the highest value of that field which a quorum has reached.
+  /// Returns the highest value of that field which a quorum has reached. `own` is the leader's value.
+  /// For example, five voters with `match` 9, 9, 7, 4 and 2 give 7. A joint configuration needs both majorities (§6).
   template <class T>
   [[nodiscard]] T at_quorum(T follower_progress::*field, T own) const {
     return quorum_value(peer_.members(), [&](peer_id id) { return id == peer_.self ? own : followers_.at(id).*field; });
   }
+
+  [[nodiscard]] std::optional<refusal> prepare_append(block_size size);
+  void note_applied(follower_progress& one, const follower_heard& report);
+  void note_if_spare(follower_progress& one, const follower_heard& report);
+
+  [[nodiscard]] std::optional<log_index> own_term_commit() const;
   void confirm_reads();
+  void note_reading_follower(peer_id id);
   [[nodiscard]] bool is_confirmed_by_pair(const raft_event::read& request) const;
+  void confirm_pair_reads();
   [[nodiscard]] bool may_lease() const;
+  void note_lease_promise(follower_progress& one, const follower_heard& report);
+  void confirm_leased_reads();
+
+  void begin_repair(peer_id id, std::uint64_t lost);
+  void note_rollback(peer_id id);
+  void refill_rolled_back();
+
+  void expire_reads();
+  void renew_recent_commit();
+  void measure_followers();
+  [[nodiscard]] instant send_deadline() const;
   [[nodiscard]] bool is_connected(const follower_progress& one) const;
   [[nodiscard]] bool is_idle() const;
-  [[nodiscard]] std::optional<log_index> own_term_commit() const;
-  [[nodiscard]] instant send_deadline() const;
 
   [[nodiscard]] peer_id successor(peer_id wanted, bool needs_all_entries = true) const;
+  [[nodiscard]] bool awaits_better_successor(peer_id next, peer_id wanted) const;
   void advance_transfer();
+  void ask_successor(peer_id id);
+  void end_overdue_transfer();
 
   struct trial_result {
     log_index index = {};
@@ -132,18 +155,20 @@ private:
   [[nodiscard]] change_step try_transfer(const change_request& request);
   [[nodiscard]] std::string why_voter_stays(const change_request& request, const membership& next);
 
-  void note_rollback(peer_id id);
-  void refill_rolled_back();
-
   [[nodiscard]] bool are_members_changing() const;
   [[nodiscard]] bool is_caught_up(peer_id id) const;
   [[nodiscard]] std::string why_not_now(const change_request& request) const;
+  [[nodiscard]] std::string why_not_settled(log_index index) const;
+  [[nodiscard]] change_step request_transfer(const change_request& request);
+  [[nodiscard]] change_step begin_change(membership next);
   void append_configuration(const membership& next);
   void adopt_configuration();
   [[nodiscard]] next_role advance_change();
+  [[nodiscard]] next_role step_down_as_removed();
+  void promote_learner();
 
   raft_state& peer_;
-  std::map<peer_id, follower_progress> followers_;
+  std::map<peer_id, follower_progress> followers_; ///< Exactly the other members of the newest configuration.
   log_index before_term_ = peer_.log.last_index(); ///< Entries after it are of the leader's own term.
   leader_log log_{peer_};
   time_keeper time_{peer_, log_};
@@ -153,15 +178,15 @@ private:
   bool has_needed_spare_ = false; ///< A spare follower has begun to read. The next `flush` notifies its replicator.
   std::uint64_t acknowledged_round_ = 0; ///< The newest read round that a quorum has echoed.
   read_lease read_lease_{peer_.options.times.read_lease};
-  instant looks_at_ = peer_.now + peer_.options.times.heartbeat;
-  instant read_at_ = peer_.now;            ///< When the last read came.
+  instant looks_at_ = peer_.now + peer_.options.times.heartbeat; ///< When the next `tick` is due.
+  instant read_at_ = peer_.now;                                  ///< When the last read came.
   log_index recent_commit_ = before_term_; ///< Taken anew each election timeout. A follower that has it has caught up.
   instant recent_commit_at_ = peer_.now;
-  std::optional<transfer> transfer_;
+  std::optional<transfer> transfer_; ///< While it is set, the leader accepts no command and no read.
   apply_trials trials_{peer_.options.times.election_timeout_min};
   log_index tried_;        ///< The entry of the last trial that was passed. A successor must have applied it.
   bool has_update_ = true; ///< This step sends the replicators an update.
-  bool flushes_ = true;
+  bool flushes_ = true;    ///< This step writes and sends the new entries.
 };
 
 } // namespace troupe::role

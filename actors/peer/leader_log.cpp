@@ -18,7 +18,9 @@ bool only_acknowledges_effects(const entry_block& block) {
 
 void leader_log::append(entry_block block, bool has_requests) {
   append_gathered();
-  if (has_requests || (!held_.empty() && !TROUPE_MUTANT(proposal_overtakes_evaluation)))
+  // A held request is evaluated on the state before its place. A block that overtook it would change that state.
+  const bool is_behind_held = !held_.empty() && !TROUPE_MUTANT(proposal_overtakes_evaluation);
+  if (has_requests || is_behind_held)
     held_.push(std::move(block), has_requests, peer_.now);
   else if (only_acknowledges_effects(block))
     append_at(std::move(block), peer_.log.last_time());
@@ -30,8 +32,10 @@ void leader_log::append(entry_block block, bool has_requests) {
 void leader_log::gather(std::string_view command) {
   constexpr std::size_t most_bytes = std::size_t{16} << 10;
   const auto size = block_size::of(command);
-  if (!held_.empty() || size.proposed > most_bytes)
-    return append(single_entry(entry_kind::command, command));
+  if (!held_.empty() || size.proposed > most_bytes) {
+    append(single_entry(entry_kind::command, command));
+    return;
+  }
   if (gathered_.size_bytes() + size.proposed > most_bytes)
     append_gathered();
   gathered_.add(entry_kind::command, command);
@@ -55,8 +59,10 @@ bool leader_log::append_evaluated(const raft_event::evaluated& event) {
     held_.drop(event.block.count);
   else if (first_entry(event.block).kind == entry_kind::mark)
     held_.note_mark();
-  append_at(event.block,
-            TROUPE_MUTANT(evaluation_gets_later_time) ? present() : std::max(event.leader_time, peer_.log.last_time()));
+  auto time = std::max(event.leader_time, peer_.log.last_time()); // Replicas apply it at the time of its evaluation.
+  if (TROUPE_MUTANT(evaluation_gets_later_time))
+    time = present();
+  append_at(event.block, time);
   while (!held_.empty() && !held_.has_requests_first() && has_room_for(held_.front())) {
     append_at(held_.front(), present());
     held_.drop(held_.front().count);
@@ -65,11 +71,13 @@ bool leader_log::append_evaluated(const raft_event::evaluated& event) {
 }
 
 void leader_log::append_at(entry_block block, std::int64_t time) {
-  holds_configuration_ = holds_configuration_ && first_entry(block).kind != entry_kind::configuration;
+  if (holds_configuration_ && first_entry(block).kind == entry_kind::configuration)
+    holds_configuration_ = false;
   count_uncommitted(peer_.log.last_index() + block.count, memory_bytes(block));
   stamp(std::move(block), time);
 }
 
+// A leader gives out each index once in its term. So index and term identify an entry in all logs (§5.3, Log Matching).
 void leader_log::stamp(entry_block block, std::int64_t time) {
   peer_.append(entry_batch::stamp(std::move(block), peer_.term(), peer_.log.last_index().next(), time));
   appended_at_ = peer_.now;
@@ -81,8 +89,10 @@ void leader_log::count_uncommitted(log_index last, std::size_t bytes) {
 }
 
 void leader_log::forget_committed() {
-  for (; !uncommitted_.empty() && uncommitted_.front().first <= peer_.commit; uncommitted_.pop_front())
+  while (!uncommitted_.empty() && uncommitted_.front().first <= peer_.commit) {
     uncommitted_bytes_ -= uncommitted_.front().second;
+    uncommitted_.pop_front();
+  }
 }
 
 // A block that is alone always fits.

@@ -50,8 +50,8 @@ private:
 
   raft_state& peer_;
   std::deque<std::pair<log_index, std::size_t>> uncommitted_; ///< The last index and the bytes of each proposal.
-  std::size_t uncommitted_bytes_ = 0;
-  entry_block_builder gathered_; ///< Empty while blocks are held.
+  std::size_t uncommitted_bytes_ = 0;                         ///< The sum of those bytes.
+  entry_block_builder gathered_;                              ///< Empty while blocks are held.
   held_blocks held_;
   bool holds_configuration_ = false;
   instant appended_at_ = peer_.now;

@@ -1,4 +1,8 @@
-// How a leader changes the members (paper §6).
+// How a leader changes the members (§6, thesis 4.3). A change of voters takes two entries. The first is joint: under
+// it, each decision needs a majority of the old voters and one of the new. The second has only the new voters.
+//
+// For example, voters 1, 2, 3 become 1, 2, 4. With one entry, nodes 2 and 3 could still elect a leader of the old
+// voters, while nodes 1 and 4 elect one of the new.
 #include "actors/peer/leader.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/phrases.hpp"
@@ -19,18 +23,25 @@ bool leader::is_caught_up(peer_id id) const {
       && one.can_vote && one.match >= recent_commit_;
 }
 
+// Only one change is under way at a time. So a leader begins none until it has committed in its own term.
+// Before that, an earlier leader's change may exist that this log lacks, and that could still win an election.
 std::string leader::why_not_now(const change_request& request) const {
-  // Until the leader commits in its term, an earlier leader's change may be under way that this log lacks.
-  if (peer_.commit <= before_term_ && !TROUPE_MUTANT(changes_voters_early))
+  const bool has_committed_in_term = peer_.commit > before_term_;
+  if (!has_committed_in_term && !TROUPE_MUTANT(changes_voters_early))
     return "the leader has not committed an entry of its term yet";
   if (are_members_changing())
     return "a change of members is under way, and no majority has it yet";
-  if (request.what != change_request::kind::catch_up)
-    return {};
+  if (request.what == change_request::kind::catch_up)
+    return why_not_settled(request.index);
+  return {};
+}
+
+// Returns an empty string once each member has joined, has stored `index`, and has its final role.
+std::string leader::why_not_settled(log_index index) const {
   for (const auto& [id, one] : peer_.history.newest().members) {
     if (one.is_invited())
       return node_name(id) + " is invited, and has not joined yet";
-    if (id != peer_.self && (!is_caught_up(id) || followers_.at(id).match < request.index))
+    if (id != peer_.self && (!is_caught_up(id) || followers_.at(id).match < index))
       return node_name(id) + phrases::not_connected + ", has no room, or has not caught up"
           + (followers_.at(id).match < peer_.commit
                  ? ": it has " + text(followers_.at(id).match) + " of " + text(peer_.commit) + " entries"
@@ -43,14 +54,8 @@ std::string leader::why_not_now(const change_request& request) const {
 
 change_step leader::change_members(const change_request& request) {
   using kind = change_step::kind;
-  if (request.what == change_request::kind::transfer) {
-    // The request may come again, and must not depose the successor.
-    const bool is_done = request.id == nobody ? request.begun_with < peer_.term().value() : request.id == peer_.self;
-    auto step = is_done ? change_step{kind::done} : try_transfer(request);
-    if (step.what == kind::refused)
-      peer_.warn("event=handover_refused why=\"", step.why, "\"");
-    return step;
-  }
+  if (request.what == change_request::kind::transfer)
+    return request_transfer(request);
   if (const auto why = why_not_now(request); !why.empty())
     return {kind::later, why};
   const auto& present = peer_.history.newest();
@@ -63,28 +68,47 @@ change_step leader::change_members(const change_request& request) {
     return {kind::later, node_name(request.id) + phrases::not_connected + ", has no room, or has not caught up"};
   if (TROUPE_MUTANT(changes_voters_early) && peer_.commit <= before_term_ && step.members.is_joint()) {
     --step.members.version;
-    step.members = leave_joint(step.members);
-  } else if (!is_quorum(step.members.ids(), [this](peer_id id) { return is_caught_up(id); })) {
+    return begin_change(leave_joint(step.members));
+  }
+  // The new voters count as soon as the entry is in the log. Without their majority, nothing would commit any more.
+  if (!is_quorum(step.members.ids(), [this](peer_id id) { return is_caught_up(id); }))
     return {kind::later,
             "the voters would have no majority that is connected and has caught up; first bring back those that "
             "are away, or remove those that are lost for good"};
-  } else if (auto why = why_voter_stays(request, step.members); !why.empty()) {
+  auto why = why_voter_stays(request, step.members);
+  if (!why.empty())
     return {kind::later, std::move(why)};
-  }
+  return begin_change(std::move(step.members));
+}
+
+change_step leader::request_transfer(const change_request& request) {
+  // The request may come again, and must not depose the successor.
+  const bool is_done = request.id == nobody ? request.begun_with < peer_.term().value() : request.id == peer_.self;
+  if (is_done)
+    return {change_step::kind::done};
+  auto step = try_transfer(request);
+  if (step.what == change_step::kind::refused)
+    peer_.warn("event=handover_refused why=\"", step.why, "\"");
+  return step;
+}
+
+change_step leader::begin_change(membership next) {
   // The first entry only names the founders. Once it is committed, older programs are refused.
-  if (present.version == 0)
-    step.members = {present.cluster_id, 1, present.members};
-  append_configuration(step.members);
-  return {kind::next, "the change has begun", step.members};
+  if (const auto& present = peer_.history.newest(); present.version == 0)
+    next = {present.cluster_id, 1, present.members};
+  append_configuration(next);
+  return {change_step::kind::next, "the change has begun", std::move(next)};
 }
 
 void leader::append_configuration(const membership& next) {
   if (!TROUPE_MUTANT(lease_during_member_change))
-    read_lease_.release();
-  if (log_.append_configuration(next))
+    read_lease_.release(); // The voters who have promised may be no quorum of `next`.
+  const bool is_in_log = log_.append_configuration(next);
+  if (is_in_log)
     adopt_configuration();
 }
 
+// A configuration counts as soon as it is in the log, committed or not (§6).
 void leader::adopt_configuration() {
   const auto& next = peer_.history.newest();
   std::erase_if(followers_, [this](const auto& each) { return !peer_.members().is_member(each.first); });
@@ -94,32 +118,47 @@ void leader::adopt_configuration() {
   for (const auto id : peer_.members().members())
     if (id != peer_.self)
       followers_.try_emplace(id, fresh);
-  flushes_ = peer_.out.followers_changed = true;
+  peer_.out.followers_changed = true;
+  flushes_ = true;
 }
 
-/// Takes the steps that need no request: ends a joint configuration, steps down if removed, and promotes learners.
+// Takes the steps that need no request. Each waits until the newest configuration is committed (§6).
 next_role leader::advance_change() {
   const auto& present = peer_.history.newest();
   if (present.version == 0 || peer_.commit < peer_.history.newest_index() || peer_.commit <= before_term_
       || log_.holds_configuration())
     return {};
+  const bool is_joint = !peer_.members().outgoing.empty();
+  if (is_joint)
+    append_configuration(leave_joint(present));
+  else if (!peer_.members().is_voter(peer_.self))
+    return step_down_as_removed();
+  else
+    promote_learner();
+  return {};
+}
+
+// A leader that removes itself leads until that change is committed, and does not count itself meanwhile (§6).
+// Then it asks a successor to run, so that the others need not wait for an election timeout.
+next_role leader::step_down_as_removed() {
+  // The leader has accepted no command since that entry, but some may still be held.
+  if (peer_.commit < log_.last_accepted())
+    return {};
+  if (const auto next = successor(nobody); next != nobody)
+    peer_.disk.send(timeout_now{peer_.to(next)});
+  peer_.info("event=step_down reason=removed");
+  return {next_role::follower};
+}
+
+// A new member is a learner, without a vote, until it has caught up (§6, thesis 4.2.1).
+// A voter with an empty log would enlarge the quorum, and could acknowledge no new entry for a long time.
+void leader::promote_learner() {
+  const auto& present = peer_.history.newest();
   const auto& learners = peer_.members().learners;
   const auto ready =
       std::ranges::find_if(learners, [&](auto id) { return !present.find(id)->stays_learner && is_caught_up(id); });
-  if (!peer_.members().outgoing.empty()) {
-    append_configuration(leave_joint(present));
-  } else if (!peer_.members().is_voter(peer_.self)) {
-    // The leader has accepted no command since that entry, but some may still be held.
-    if (peer_.commit < log_.last_accepted())
-      return {};
-    if (const auto next = successor(nobody); next != nobody)
-      peer_.disk.send(timeout_now{peer_.to(next)});
-    peer_.info("event=step_down reason=removed");
-    return {next_role::follower};
-  } else if (ready != learners.end() && !transfer_) {
+  if (ready != learners.end() && !transfer_)
     static_cast<void>(change_members({change_request::kind::promote, *ready}));
-  }
-  return {};
 }
 
 } // namespace troupe::role

@@ -27,18 +27,34 @@ peer_id leader::successor(peer_id wanted, bool needs_all_entries) const {
     return std::tuple{!lags_in_apply(id), -times_asked, followers_.at(id).applied};
   };
   auto best = nobody;
-  for (const auto& [id, one] : followers_)
-    if ((wanted == nobody || id == wanted) && could_lead(id)
-        && (!needs_all_entries || (one.match == peer_.log.last_index() && one.applied.value_or(tried_) >= tried_))
-        && (best == nobody || rank(id) > rank(best))
-        && (wanted != nobody || !transfer_ || one.applied >= transfer_->least_applied))
+  for (const auto& [id, one] : followers_) {
+    const bool is_wanted = wanted == nobody || id == wanted;
+    if (!is_wanted || !could_lead(id))
+      continue;
+    // With a shorter log, it could lose the election (§5.4.1).
+    const bool has_all_entries = one.match == peer_.log.last_index() && one.applied.value_or(tried_) >= tried_;
+    if (needs_all_entries && !has_all_entries)
+      continue;
+    if (wanted == nobody && transfer_ && one.applied < transfer_->least_applied)
+      continue;
+    if (best == nobody || rank(id) > rank(best))
       best = id;
+  }
   return best;
 }
 
+// Returns whether `next` lags in applying, while a follower that does not is about to get the last entries.
+bool leader::awaits_better_successor(peer_id next, peer_id wanted) const {
+  return lags_in_apply(next) && !lags_in_apply(successor(wanted, false));
+}
+
+// A leader with a full disk refuses all commands, and its heartbeats keep the others from replacing it.
+// So it asks a successor to run, and steps down in the same step. Its lease ends with its role.
 next_role leader::yield_if_full() {
-  const auto next = peer_.room.is_full ? successor(nobody) : nobody;
-  if (next == nobody || (lags_in_apply(next) && !lags_in_apply(successor(nobody, false))))
+  if (!peer_.room.is_full)
+    return {};
+  const auto next = successor(nobody);
+  if (next == nobody || awaits_better_successor(next, nobody))
     return {}; // The next tick looks again.
   peer_.warn(is_resource_limit(peer_.room.cause) ? "event=step_down reason=resource_limit heir="
                                                  : "event=step_down reason=disk_full heir=",
@@ -56,10 +72,12 @@ std::string leader::why_not_hand_over(peer_id wanted) const {
     return wanted == nobody
         ? "no other voting member could lead now: none answers, or their disks are full or damaged"
         : node_name(wanted) + " could not lead now: it does not answer, or its disk is full or damaged";
+  const auto found = followers_.find(wanted);
+  if (found == followers_.end() || !found->second.applied)
+    return {};
   // Such a leader could not serve, and would only hand over again.
-  if (const auto found = followers_.find(wanted); found != followers_.end() && found->second.applied
-      && found->second.backlog.waited(peer_.now)
-          > std::max(10 * peer_.options.times.election_timeout_min, 2 * peer_.backlog.waited(peer_.now)))
+  const auto longest_lag = std::max(10 * peer_.options.times.election_timeout_min, 2 * peer_.backlog.waited(peer_.now));
+  if (found->second.backlog.waited(peer_.now) > longest_lag)
     return node_name(wanted) + " could not lead now: its state machine hangs, or is far behind";
   return {};
 }
@@ -76,31 +94,53 @@ std::string leader::hand_over(peer_id wanted, std::optional<log_index> least_app
   return {};
 }
 
+// Asks a successor once all accepted commands and reads are done. If that one does not take over, it asks the next.
 void leader::advance_transfer() {
-  const auto timeout = peer_.options.times.election_timeout_max;
-  const auto slow_commit = pace_.slow_commit(); // The last entries may need two commits, and the successor's vote one.
-  if (transfer_ && peer_.now >= transfer_->until + 2 * slow_commit) {
-    const bool lost_leases = peer_.options.times.read_lease > duration::zero() && !read_lease_.is_enabled();
-    peer_.warn("event=handover_failed why=\"nobody took over in time\"",
-               lost_leases ? " remedy=\"read leases are off until another node leads; run troupe transfer\"" : "");
-    transfer_.reset();
-  }
-  if (!transfer_ || peer_.commit != log_.last_accepted() || reads_.size() > 0)
+  end_overdue_transfer();
+  if (!transfer_)
     return;
-  auto& [wanted, until, least_applied, asked, asked_at] = *transfer_;
-  const auto next = successor(wanted);
-  if (next == nobody || (!asked.empty() && peer_.now < asked_at + timeout + slow_commit))
+  const bool has_open_work = peer_.commit != log_.last_accepted() || reads_.size() > 0;
+  if (has_open_work)
     return;
-  if (lags_in_apply(next) && !lags_in_apply(successor(wanted, false)))
-    return; // A better successor is about to get the last entries.
-  if (asked.empty())
-    until = peer_.now + 3 * timeout; // Two elections may fail.
-  asked.push_back(next);
-  asked_at = peer_.now;
-  peer_.info("event=hands_over heir=", next);
-  TROUPE_MUTANT(lease_after_transfer) ? read_lease_.release()
-                                      : read_lease_.disable(); // A paused heir may read the request at any time.
-  peer_.disk.send(timeout_now{peer_.to(next)});
+  const auto next = successor(transfer_->wanted);
+  if (next == nobody)
+    return;
+  // The successor's own vote needs a sync, which may be as slow as a commit.
+  const auto election_takes = peer_.options.times.election_timeout_max + pace_.slow_commit();
+  const bool awaits_election = !transfer_->asked.empty() && peer_.now < transfer_->asked_at + election_takes;
+  if (awaits_election || awaits_better_successor(next, transfer_->wanted))
+    return;
+  ask_successor(next);
+}
+
+// A transfer ends the read lease. A lease rests on the voters' promise to elect nobody, but the election that
+// `timeout_now` starts is exempt from that promise (`raft::why_candidate_is_ignored`).
+//
+// For example, leader 1 has a lease until 15 ms, and asks node 2 at 5 ms. Node 2 wins with node 3, and commits x = 2
+// at 10 ms. None of that reaches node 1. With its lease, it would still answer x = 1 at 12 ms.
+//
+// Leases stay off for the rest of the term, even if the transfer fails. A paused node may read the request at any time.
+void leader::ask_successor(peer_id id) {
+  if (transfer_->asked.empty())
+    transfer_->until = peer_.now + 3 * peer_.options.times.election_timeout_max; // Two elections may fail.
+  transfer_->asked.push_back(id);
+  transfer_->asked_at = peer_.now;
+  peer_.info("event=hands_over heir=", id);
+  read_lease_.release();
+  if (!TROUPE_MUTANT(lease_after_transfer))
+    read_lease_.disable();
+  peer_.disk.send(timeout_now{peer_.to(id)});
+}
+
+// A transfer that nobody completes is given up, so that the leader serves again (thesis 3.10).
+// Slow disks get more time: the last entries may need two commits.
+void leader::end_overdue_transfer() {
+  if (!transfer_ || peer_.now < transfer_->until + 2 * pace_.slow_commit())
+    return;
+  const bool lost_leases = peer_.options.times.read_lease > duration::zero() && !read_lease_.is_enabled();
+  peer_.warn("event=handover_failed why=\"nobody took over in time\"",
+             lost_leases ? " remedy=\"read leases are off until another node leads; run troupe transfer\"" : "");
+  transfer_.reset();
 }
 
 } // namespace troupe::role

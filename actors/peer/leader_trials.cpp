@@ -1,4 +1,5 @@
 // How a leader makes sure that somebody can serve after a transfer or a removal. See `apply_trials`.
+// Raft compares only logs. But a member with a whole log may have a state machine that hangs, and answer no client.
 #include "actors/peer/leader.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
@@ -24,8 +25,10 @@ leader::trial_result leader::try_members(const change_request& request, const st
   if (has_any_applied(log_index{std::numeric_limits<std::uint64_t>::max()}))
     return {.has_passed = true};
   const auto trial = trials_.follow(request, peer_.commit, peer_.now, [this] {
-    const bool is_refused = !peer_.options.term_start_no_op || propose(single_entry(entry_kind::no_op));
-    return is_refused ? peer_.commit : log_.last_accepted();
+    if (!peer_.options.term_start_no_op)
+      return peer_.commit;
+    const auto refused = propose(single_entry(entry_kind::no_op));
+    return refused ? peer_.commit : log_.last_accepted();
   });
   const trial_result result{trial.index, has_any_applied(trial.index), peer_.now >= trial.due, trial.began};
   if (result.has_passed)
@@ -47,9 +50,9 @@ change_step leader::try_transfer(const change_request& request) {
   if (trial.is_over)
     trials_.end(request);
   const auto who = request.id == nobody ? "no other voting member could" : node_name(request.id) + " could not";
-  const auto* cause = peer_.commit < trial.index ? "a new entry has not committed in time"
-      : request.id == nobody                     ? "their state machines hang, or are far behind"
-                                                 : "its state machine hangs, or is far behind";
+  const auto* lag = request.id == nobody ? "their state machines hang, or are far behind"
+                                         : "its state machine hangs, or is far behind";
+  const auto* cause = peer_.commit < trial.index ? "a new entry has not committed in time" : lag;
   return {trial.is_over ? kind::refused : kind::later, who + " lead now: " + cause};
 }
 
@@ -57,14 +60,19 @@ change_step leader::try_transfer(const change_request& request) {
 std::string leader::why_voter_stays(const change_request& request, const membership& next) {
   const auto id = request.id;
   const auto staying = next.ids().incoming;
-  if (!peer_.members().is_voter(id) || std::ranges::count(staying, id) > 0 || TROUPE_MUTANT(removal_untried)
-      || (id != peer_.self && (followers_.at(id).has_hung_up || !is_connected(followers_.at(id)))))
+  const bool loses_vote = peer_.members().is_voter(id) && std::ranges::count(staying, id) == 0;
+  if (!loses_vote || TROUPE_MUTANT(removal_untried))
+    return {};
+  const bool is_away = id != peer_.self && (followers_.at(id).has_hung_up || !is_connected(followers_.at(id)));
+  if (is_away)
     return {};
   const auto trial = try_members(request, {staying.begin(), staying.end()});
   const bool has_committed = peer_.commit >= trial.index;
   const auto applied_at = id == peer_.self ? peer_.applied_at : followers_.at(id).applied_at;
   const bool is_stuck = has_committed && !has_applied(id, trial.index) && applied_at <= trial.began;
-  if (trial.has_passed || (trial.is_over && is_stuck && !TROUPE_MUTANT(hung_voter_stays)))
+  if (trial.has_passed)
+    return {};
+  if (trial.is_over && is_stuck && !TROUPE_MUTANT(hung_voter_stays))
     return {};
   if (trial.is_over)
     trials_.end(request);

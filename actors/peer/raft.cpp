@@ -10,21 +10,40 @@
 
 namespace troupe {
 
-// A leader's new entries wait for `flush`, so that all that arrives together is one write.
+namespace {
+
+// Returns whether a correct leader could have sent the piece.
+bool is_well_formed(const install_snapshot& piece) {
+  const bool names_an_entry = piece.at.index > log_index{} && piece.at.term <= piece.about.term;
+  const bool lies_within_snapshot = piece.size_bytes > 0 && piece.offset + piece.bytes.size() <= piece.size_bytes;
+  return names_an_entry && lies_within_snapshot;
+}
+
+} // namespace
+
+// Term, vote and log must be on the disk before a peer responds (Figure 2, persistent state).
+// Handlers only change memory, and queue messages. Here the changes become one write, and the messages wait for it.
+//
+// For example, node 2 votes for node 1 in term 5, and loses power. If its reply had left before the write, node 2
+// could restart, and vote for node 3. Term 5 would have two leaders.
 raft_output raft::finish_step() {
-  if (phase_ == phase::active) {
-    receiver_.finish_step();
-    if (!is_leader() || leading()->finish_step())
-      peer_.disk.write(peer_.group, peer_.vote, peer_.log.last_index(), peer_.now, peer_.out.writes);
-    peer_.disk.release(peer_.out.send);
-    if (awaits_own_vote())
-      peer_.timer.note_vote_pending(peer_.now);
-    else
-      peer_.timer.note_vote_durable(peer_.now, peer_.leader != nobody);
-  }
+  if (phase_ != phase::active)
+    return std::exchange(peer_.out, {});
+  receiver_.finish_step();
+  bool writes_now = true;
+  if (is_leader()) // Its new entries wait for `flush`, so that all that arrives together is one write.
+    writes_now = leading()->finish_step();
+  if (writes_now)
+    peer_.disk.write(peer_.group, peer_.vote, peer_.log.last_index(), peer_.now, peer_.out.writes);
+  peer_.disk.release(peer_.out.send);
+  if (awaits_own_vote())
+    peer_.timer.note_vote_pending(peer_.now);
+  else
+    peer_.timer.note_vote_durable(peer_.now, peer_.leader != nobody);
   return std::exchange(peer_.out, {});
 }
 
+// A peer begins as a follower (§5.2), also if it led before its restart.
 void raft::handle_always(raft_event::begin) {
   if (phase_ != phase::made)
     return;
@@ -32,7 +51,8 @@ void raft::handle_always(raft_event::begin) {
   peer_.began_at = peer_.now;
   peer_.timer.begin(peer_.now);
   peer_.backlog.note_commit(peer_.commit, peer_.now);
-  if (peer_.may_promise() && !TROUPE_MUTANT(votes_right_after_start)) // A restart forgets lease promises.
+  // A promise of a read lease is not on the disk. So the peer assumes that it has just made the longest one.
+  if (peer_.may_promise() && !TROUPE_MUTANT(votes_right_after_start))
     peer_.promise.make(longest_read_lease, peer_.now);
   peer_.info("event=begin term=", peer_.term(), " last=", peer_.log.last_index());
   if (peer_.vote.lost != 0)
@@ -52,16 +72,40 @@ void raft::set_applied(log_index index, std::optional<std::int64_t> time_offset)
     peer_.clock.note_offset(*time_offset);
 }
 
-// -- terms and roles -------------------------------------------------------------------------------------------------
+void raft::trim_unneeded_log(log_index applied) {
+  if (peer_.log.window_bytes() <= small_window_bytes)
+    return;
+  const auto replicated = is_leader() ? leadership()->least_connected_match() : applied;
+  peer_.log.trim(small_window_bytes, std::min({applied, replicated, peer_.disk.durable_last()}).next());
+}
 
+// -- terms and roles (§5.1) ------------------------------------------------------------------------------------------
+
+// A node that is no member cannot raise the term. Otherwise a removed node, which gets no heartbeats, would time out
+// and depose one leader after the other (§6).
+bool raft::has_higher_term(const envelope& about) const {
+  return about.term > peer_.term() && peer_.history.hears(about.from);
+}
+
+// A higher term, in a request or in a reply, makes a peer of any role a follower (§5.1). Only that frees its vote.
+// A promise of a read lease stays, because the old leader may not know of the new term.
+void raft::adopt_higher_term(const envelope& about) {
+  peer_.vote.current_term = about.term;
+  peer_.vote.voted_for = nobody;
+  if (TROUPE_MUTANT(higher_term_ends_promise))
+    peer_.promise = {};
+  become({next_role::follower});
+}
+
+// Changes the role (Figure 4). A peer that steps down keeps its vote. Otherwise it could vote twice in one term.
 void raft::become(next_role next) {
-  if (next.what != next_role::same && is_leader())
+  if (next.what == next_role::same)
+    return;
+  if (is_leader())
     leading()->end(why_not_served());
-  while (next.what == next_role::pre_candidate || next.what == next_role::candidate) {
-    const bool is_pre_vote = next.what == next_role::pre_candidate;
-    auto open = is_pre_vote && is_candidate() ? candidacy()->open_election() : std::nullopt;
-    next = role_.emplace<role::candidate>(peer_, is_pre_vote, next.cause, std::move(open)).start();
-  }
+  // The only voter of a group wins its pre-vote at once, and goes on to the election.
+  while (next.what == next_role::pre_candidate || next.what == next_role::candidate)
+    next = become_candidate(next);
   if (next.what == next_role::leader) {
     role_.emplace<role::leader>(peer_);
   } else if (next.what == next_role::follower) {
@@ -72,66 +116,14 @@ void raft::become(next_role next) {
   }
 }
 
-// Only a higher term frees the vote. A node that is no member cannot raise the term.
-bool raft::adopt_higher_term(const envelope& about) {
-  if (about.term <= peer_.term() || !peer_.history.hears(about.from))
-    return false;
-  peer_.vote = {about.term, nobody, peer_.vote.lost};
-  if (TROUPE_MUTANT(higher_term_ends_promise))
-    peer_.promise = {};
-  become({next_role::follower});
-  return true;
+next_role raft::become_candidate(next_role next) {
+  const bool is_pre_vote = next.what == next_role::pre_candidate;
+  auto open = is_pre_vote && is_candidate() ? candidacy()->open_election() : std::nullopt;
+  role_.emplace<role::candidate>(peer_, is_pre_vote, next.cause, std::move(open));
+  return campaigning()->start();
 }
 
-void raft::handle(raft_event::tick event) {
-  // From half an election timeout on, a pause can cost a leader its term.
-  const auto late = peer_.now - event.due;
-  const bool was_paused = late >= peer_.options.times.election_timeout_min / 2;
-  if (was_paused) {
-    peer_.counters.longest_pause = std::max(peer_.counters.longest_pause, late);
-    peer_.warn("event=paused ms=", late / std::chrono::milliseconds{1},
-               " why=\"the process was stopped, or had no processor\"");
-  }
-  if (is_leader())
-    return become(leading()->tick(was_paused));
-  if (peer_.now < election_deadline())
-    return become(is_candidate() ? std::get<role::candidate>(role_).tick() : std::get<role::follower>(role_).tick());
-  if (peer_.leader == nobody && awaits_own_vote())
-    return peer_.timer.restart(peer_.now);
-  if (peer_.can_run() && peer_.defer_election())
-    return;
-  // A peer with a full disk skips two elections of three: as leader it could accept no commands.
-  if ((!peer_.room.is_full || ++deferred_elections_ % 3 == 0) && peer_.can_run())
-    return become({TROUPE_MUTANT(no_pre_vote) ? next_role::candidate : next_role::pre_candidate});
-  peer_.timer.restart(peer_.now);
-  peer_.set_leader(nobody); // Clients are refused until a leader makes contact.
-}
-
-void raft::trim_unneeded_log(log_index applied) {
-  if (peer_.log.window_bytes() <= small_window_bytes)
-    return;
-  const auto replicated = is_leader() ? leadership()->least_connected_match() : applied;
-  peer_.log.trim(small_window_bytes, std::min({applied, replicated, peer_.disk.durable_last()}).next());
-}
-
-instant raft::next_deadline() const {
-  const auto of_role = std::visit([](const auto& each) { return each.deadline(); }, role_);
-  return phase_ != phase::active ? instant::max() : is_leader() ? of_role : std::min(of_role, election_deadline());
-}
-
-void raft::handle(const timeout_now& request) {
-  if (request.about.term == peer_.term() && request.about.from == peer_.leader && peer_.can_run())
-    become({next_role::candidate, election_cause::handover});
-}
-
-void raft::handle_always(const link_sighting& seen) {
-  peer_.watch.note(seen, peer_.now);
-  if (is_leader() && seen.what == link_sight::inward_closed)
-    leading()->note_closed_link(seen.peer);
-  else if (auto* following = std::get_if<role::follower>(&role_))
-    become(following->tick());
-}
-
+// A link has shown that newer members are committed than this log has. So the peer would count the wrong voters.
 void raft::handle_always(const linked_members& linked) {
   peer_.history.hear(linked);
   if ((is_leader() || is_candidate()) && peer_.history.is_behind()) {
@@ -140,104 +132,256 @@ void raft::handle_always(const linked_members& linked) {
   }
 }
 
-// -- votes (paper §5.2, §5.4.1) --------------------------------------------------------------------------------------
+// -- when an election starts (§5.2) ----------------------------------------------------------------------------------
 
-void raft::handle(const request_vote& request) {
-  vote_reply reply;
-  reply.round = request.round;
-  reply.pre_vote = request.pre_vote;
-  last_refusal_ = grant_vote(request);
-  reply.granted = last_refusal_.empty();
-  if (!request.pre_vote)
-    peer_.info("event=vote candidate=", request.about.from, " term=", request.about.term,
-               reply.granted ? "" : " refused=\"" + std::string{last_refusal_} + '"');
-  reply.about = peer_.to(request.about.from);
-  reply.wall_time = peer_.wall_time;
-  peer_.disk.send(reply, rests_on::term_and_vote());
-  if (is_candidate())
-    std::get<role::candidate>(role_).note_rival(request);
+instant raft::next_deadline() const {
+  if (phase_ != phase::active)
+    return instant::max();
+  const auto of_role = std::visit([](const auto& each) { return each.deadline(); }, role_);
+  return is_leader() ? of_role : std::min(of_role, election_deadline());
 }
 
-// A peer in contact with its leader grants no vote and adopts no term. So a returning member cannot depose that leader.
-// The same holds for a peer that has promised a read lease. A leader gives its lease up before a `transfer`.
-std::string_view raft::grant_vote(const request_vote& request) {
-  const auto from = request.about.from;
-  const bool would_grant =
-      request.pre_vote && peer_.can_vote() && may_grant_pre_vote(peer_.vote, peer_.log.last_position(), request);
-  if (would_grant)
-    peer_.watch.let_run(peer_.now); // This peer defers its own early election, so the votes do not split.
-  const bool is_loyal = is_leader() || (!is_candidate() && std::get<role::follower>(role_).is_loyal());
-  // Once members change, the candidate's log may make it a voter before this one does.
-  const bool may_be_voter = peer_.history.committed().version > 0 || peer_.members().is_voter(from);
-  if (!peer_.history.hears(from) || !may_be_voter)
-    return "the candidate is no voter";
-  if (is_loyal && !request.transfer && !TROUPE_MUTANT(no_pre_vote))
-    return phrases::leader_exists;
-  if (peer_.promise.binds(peer_.now) && !request.transfer
-      && !(TROUPE_MUTANT(dead_leader_ends_promise) && peer_.watch.is_dead(peer_.now)))
-    return "it has promised a read lease";
-  if (request.pre_vote)
-    return would_grant ? "" : why_vote_is_refused(peer_.vote, peer_.log.last_position(), request);
-  adopt_higher_term(request.about);
-  if (!peer_.can_vote() || !may_grant_vote(peer_.vote, peer_.log.last_position(), request))
-    return why_vote_is_refused(peer_.vote, peer_.log.last_position(), request);
-  peer_.vote.voted_for = from;
-  peer_.timer.restart(peer_.now); // A refused candidate must not keep others from running.
-  return {};
+// One timer serves all roles. For a follower and a candidate, the election timeout goes first.
+void raft::handle(raft_event::tick event) {
+  const bool was_paused = note_pause(peer_.now - event.due);
+  if (is_leader())
+    become(leading()->tick(was_paused));
+  else if (peer_.now >= election_deadline())
+    handle_election_timeout();
+  else if (is_candidate())
+    become(campaigning()->tick());
+  else
+    become(following()->tick());
 }
 
-void raft::handle(const vote_reply& reply) {
-  if (!(TROUPE_MUTANT(ignores_pre_vote_term) && reply.pre_vote) && adopt_higher_term(reply.about))
-    return;
-  if (is_candidate())
-    return become(std::get<role::candidate>(role_).handle(reply));
-  ++peer_.counters.stale_replies_dropped;
-}
-
-// -- a leader's requests ---------------------------------------------------------------------------------------------
-
-// Returns whether the request gets a reply. Unless its term is old, this peer then follows its sender.
-bool raft::accept_leader(const envelope& about, bool is_well_formed) {
-  const bool is_heard = is_well_formed && peer_.history.hears(about.from);
-  if (!is_heard || (is_leader() && about.term == peer_.term())) {
-    if (is_heard) // Some node has forgotten its vote.
-      peer_.warn("event=second_leader claimant=", about.from, " term=", peer_.term());
-    ++peer_.counters.malformed_dropped;
+// Returns whether the timer was so late that a leader may have lost its term. That only affects what is logged.
+bool raft::note_pause(duration late) {
+  if (late < peer_.options.times.election_timeout_min / 2)
     return false;
-  }
-  if (about.term < peer_.term())
-    return true;
-  adopt_higher_term(about);
-  role_.emplace<role::follower>(peer_).note_leader_contact(about.from);
-  peer_.rolled_back.clear();
-  const auto [term, at] = std::exchange(last_heard_, {about.term, peer_.now});
-  auto& longest = peer_.counters.longest_leader_silence;
-  longest = term == about.term ? std::max(longest, peer_.now - at) : duration::zero();
+  peer_.counters.longest_pause = std::max(peer_.counters.longest_pause, late);
+  peer_.warn("event=paused ms=", late / std::chrono::milliseconds{1},
+             " why=\"the process was stopped, or had no processor\"");
   return true;
 }
 
+// At its election timeout, a follower or candidate starts an election (§5.2). Here a pre-vote comes first (thesis 9.6).
+// In the cases below, the peer waits instead. Waiting is always safe: it can only delay the next leader.
+void raft::handle_election_timeout() {
+  // The last election still waits for this disk. A new term would void it, so slow disks would never elect anybody.
+  if (peer_.leader == nobody && awaits_own_vote()) {
+    peer_.timer.restart(peer_.now);
+    return;
+  }
+  if (peer_.can_run() && peer_.should_defer_election()) {
+    peer_.defer_election();
+    return;
+  }
+  const bool skips_election = note_timeout_if_full();
+  if (skips_election || !peer_.can_run()) {
+    peer_.timer.restart(peer_.now);
+    peer_.set_leader(nobody); // Clients are refused until a leader makes contact.
+    return;
+  }
+  next_role next{next_role::pre_candidate};
+  if (TROUPE_MUTANT(no_pre_vote))
+    next.what = next_role::candidate;
+  become(next);
+}
+
+// Returns whether a full disk makes the peer skip this election. As leader it could accept no commands.
+// It still runs at every third timeout, because it may have the only log that can win.
+bool raft::note_timeout_if_full() {
+  if (!peer_.room.is_full)
+    return false;
+  ++timeouts_while_full_;
+  return timeouts_while_full_ % 3 != 0;
+}
+
+// The leader hands over, so this peer starts an election without timeout or pre-vote (thesis 3.10).
+void raft::handle(const timeout_now& request) {
+  const bool is_from_leader = request.about.term == peer_.term() && request.about.from == peer_.leader;
+  if (is_from_leader && peer_.can_run())
+    become({next_role::candidate, election_cause::handover});
+}
+
+// The links may show that the leader's process has ended. A follower then need not wait for its timeout.
+void raft::handle_always(const link_sighting& seen) {
+  peer_.watch.note(seen, peer_.now);
+  if (is_leader() && seen.what == link_sight::inward_closed)
+    leading()->note_closed_link(seen.peer);
+  else if (is_follower())
+    become(following()->tick());
+}
+
+// -- votes (Figure 2, RequestVote) -----------------------------------------------------------------------------------
+
+void raft::handle(const request_vote& request) {
+  if (request.pre_vote)
+    last_refusal_ = grant_pre_vote(request);
+  else
+    last_refusal_ = grant_vote(request);
+  reply_to_candidate(request, last_refusal_);
+  if (is_candidate())
+    campaigning()->note_rival(request);
+}
+
+// A peer votes for one candidate per term, the first who asks (§5.2). That candidate's log must be at least as
+// up-to-date as its own (§5.4.1): the later last term wins, and with equal terms the longer log. `may_grant_vote`
+// checks both, and refuses an older term (§5.1).
+//
+// A newer term alone wins no vote. The peer adopts that term, and still refuses, if:
+//
+// * The candidate's log is older. For example, entry 9 is committed on nodes 1 and 2, and node 3's log ends at 8.
+//   As leader, node 3 would overwrite entry 9. But each majority includes node 1 or node 2, and both refuse.
+// * Its own log is damaged (`can_vote`). If node 2 has lost entry 9, that comparison would let node 3 win.
+//
+// It refuses without even adopting the term in the three cases of `why_candidate_is_ignored`, below.
+std::string_view raft::grant_vote(const request_vote& request) {
+  if (const auto why = why_candidate_is_ignored(request); !why.empty())
+    return why;
+  if (has_higher_term(request.about))
+    adopt_higher_term(request.about);
+  const auto last_log = peer_.log.last_position();
+  if (!peer_.can_vote() || !may_grant_vote(peer_.vote, last_log, request))
+    return why_vote_is_refused(peer_.vote, last_log, request);
+  peer_.vote.voted_for = request.about.from;
+  // Only a granted vote restarts the timer. Otherwise a candidate that cannot win would keep the others from running.
+  peer_.timer.restart(peer_.now);
+  return {};
+}
+
+// Returns why a request for a vote or pre-vote is refused, whatever its term and log. Empty: those two decide.
+std::string_view raft::why_candidate_is_ignored(const request_vote& request) const {
+  // 1. The candidate is no voter. Once members have changed, any member may be one: its log may be ahead (thesis 4.1).
+  const auto from = request.about.from;
+  const bool may_be_voter = peer_.history.committed().version > 0 || peer_.members().is_voter(from);
+  if (!peer_.history.hears(from) || !may_be_voter)
+    return "the candidate is no voter";
+
+  // The other two cases protect the leader. In a transfer, that leader has asked for the election, and has no lease.
+  if (request.transfer)
+    return {};
+
+  // 2. A leader is in contact (§6, thesis 4.2.3). For example, only the link between leader 1 and node 3 fails.
+  // Node 3 times out. With the vote of node 2, it would depose a leader that a majority still reaches.
+  const bool has_leader = is_leader() || (is_follower() && std::get<role::follower>(role_).is_loyal());
+  if (has_leader && !TROUPE_MUTANT(no_pre_vote))
+    return phrases::leader_exists;
+
+  // 3. This peer has promised a read lease. Until that ends, the old leader answers reads without asking anybody.
+  // It would miss a new leader's writes. The promise binds even if that leader seems dead, because links can be wrong.
+  bool is_bound = peer_.promise.binds(peer_.now);
+  if (TROUPE_MUTANT(dead_leader_ends_promise) && peer_.watch.is_dead(peer_.now))
+    is_bound = false;
+  if (is_bound)
+    return "it has promised a read lease";
+  return {};
+}
+
+// A pre-vote asks whether this peer would vote (thesis 9.6). It changes neither term nor vote nor election timer.
+std::string_view raft::grant_pre_vote(const request_vote& request) {
+  const auto last_log = peer_.log.last_position();
+  const bool would_vote = peer_.can_vote() && may_grant_pre_vote(peer_.vote, last_log, request);
+  if (would_vote)
+    peer_.watch.let_run(peer_.now); // This peer defers its own early election, so the votes do not split.
+  if (const auto why = why_candidate_is_ignored(request); !why.empty())
+    return why;
+  if (!would_vote)
+    return why_vote_is_refused(peer_.vote, last_log, request);
+  return {};
+}
+
+void raft::reply_to_candidate(const request_vote& request, std::string_view why_refused) {
+  vote_reply reply;
+  reply.about = peer_.to(request.about.from);
+  reply.round = request.round;
+  reply.pre_vote = request.pre_vote;
+  reply.granted = why_refused.empty();
+  reply.wall_time = peer_.wall_time;
+  if (!request.pre_vote)
+    peer_.info("event=vote candidate=", request.about.from, " term=", request.about.term,
+               reply.granted ? "" : " refused=\"" + std::string{why_refused} + '"');
+  peer_.disk.send(reply, rests_on::term_and_vote());
+}
+
+// The term in a pre-vote's reply counts, too. For example, node 1 has the newest log, but is in term 1.
+// The others are in term 3, and refuse its pre-vote for term 2. Without a leader, only their replies tell it the term.
+void raft::handle(const vote_reply& reply) {
+  bool adopts_term = has_higher_term(reply.about);
+  if (TROUPE_MUTANT(ignores_pre_vote_term) && reply.pre_vote)
+    adopts_term = false;
+  if (adopts_term)
+    adopt_higher_term(reply.about);
+  else if (is_candidate())
+    become(campaigning()->handle(reply));
+  else
+    ++peer_.counters.stale_replies_dropped;
+}
+
+// -- a leader's requests (Figure 2, AppendEntries; Figure 13, InstallSnapshot) ---------------------------------------
+
+// A peer follows the sender of such a request, unless that sender's term is older (§5.1).
+// So a candidate gives up when another node has won its term (§5.2).
+raft::leader_claim raft::accept_leader(const envelope& about, bool is_well_formed) {
+  if (!is_well_formed || !peer_.history.hears(about.from)) {
+    ++peer_.counters.malformed_dropped;
+    return leader_claim::invalid;
+  }
+  if (is_leader() && about.term == peer_.term()) { // A term has one leader, unless some node has forgotten its vote.
+    peer_.warn("event=second_leader claimant=", about.from, " term=", peer_.term());
+    ++peer_.counters.malformed_dropped;
+    return leader_claim::invalid;
+  }
+  if (about.term < peer_.term())
+    return leader_claim::outdated;
+  if (has_higher_term(about))
+    adopt_higher_term(about);
+  role_.emplace<role::follower>(peer_);
+  following()->note_leader_contact(about.from);
+  peer_.rolled_back.clear(); // Another node has been elected since. See `leader::note_rollback`.
+  measure_leader_silence(about.term);
+  return leader_claim::accepted;
+}
+
+void raft::measure_leader_silence(term_number term) {
+  const auto [last_term, last_at] = last_heard_;
+  auto& longest = peer_.counters.longest_leader_silence;
+  longest = last_term == term ? std::max(longest, peer_.now - last_at) : duration::zero();
+  last_heard_ = {term, peer_.now};
+}
+
+// Step 1 of the receiver in Figure 2 is here, and steps 2 to 5 are in `follower::append`.
 void raft::handle(const append_entries& request) {
-  if (!accept_leader(request.about, is_well_formed(request)))
+  const auto claim = accept_leader(request.about, is_well_formed(request));
+  if (claim == leader_claim::invalid)
     return;
   auto reply = peer_.reply_to<append_reply>(request);
   reply.last = peer_.log.last_index();
   reply.is_full = peer_.room.is_full;
   reply.times = peer_.times();
   reply.applied = peer_.applied;
-  if (request.about.term < peer_.term())
-    return peer_.disk.send(reply);
-  if (request.times.lease > duration::zero() && peer_.may_promise())
+  if (claim == leader_claim::outdated) {
+    peer_.disk.send(reply); // The refusal names this peer's term, which makes the old leader step down.
+    return;
+  }
+  const bool asks_for_lease = request.times.lease > duration::zero();
+  if (asks_for_lease && peer_.may_promise())
     reply.times.lease = peer_.promise.make(request.times.lease, peer_.now);
-  std::get<role::follower>(role_).append(request, reply);
+  following()->append(request, reply);
 }
 
+// A follower gets a snapshot if it needs entries that the leader has compacted (§7).
+// Step 1 of the receiver in Figure 13 is here, and the others are in `snapshot_receiver`.
 void raft::handle(const install_snapshot& piece) {
-  const bool is_well_formed = piece.at.index > log_index{} && piece.at.term <= piece.about.term
-      && piece.offset + piece.bytes.size() <= piece.size_bytes && piece.size_bytes > 0;
-  if (accept_leader(piece.about, is_well_formed))
-    piece.about.term < peer_.term() ? receiver_.answer(piece, 0) : receiver_.handle(piece);
+  const auto claim = accept_leader(piece.about, is_well_formed(piece));
+  if (claim == leader_claim::accepted)
+    receiver_.handle(piece);
+  else if (claim == leader_claim::outdated)
+    receiver_.answer(piece, 0); // The reply names this peer's term, and no received bytes.
 }
 
+// The answer to a follower's read names a committed entry. If this log has that index with that term, it equals the
+// leader's up to there (§5.3, Log Matching). So the read need not wait for the next AppendEntries.
 void raft::handle(raft_event::committed event) {
   if (!is_leader() && event.entry.index > peer_.commit && peer_.log.has(event.entry))
     peer_.set_commit(event.entry.index);
@@ -252,20 +396,28 @@ void raft::handle(raft_event::commit_whole_log) {
 
 // -- the disk --------------------------------------------------------------------------------------------------------
 
+// A finished write may complete a majority: the candidate's own vote, or the leader's own copy of an entry.
 void raft::handle(const persisted& report) {
   peer_.disk.complete(report.up_to, peer_.term(), peer_.now);
   if (is_candidate())
-    become(std::get<role::candidate>(role_).note_durable());
+    become(campaigning()->note_durable());
   else if (is_leader())
     become(leading()->advance());
 }
 
+// The disk has become full, or has room again. Missing files are final: later reports do not count.
 void raft::handle_always(const disk_room& report) {
   if (report.fault() == peer_.room.fault() || peer_.room.fault() == disk_fault::missing_files)
     return;
-  const bool was_at_limit = is_resource_limit(peer_.room.fault());
+  log_room_change(report);
   peer_.room = report;
-  deferred_elections_ = 0;
+  timeouts_while_full_ = 0;
+  if (is_leader())
+    become(leading()->yield_if_full());
+}
+
+void raft::log_room_change(const disk_room& report) {
+  const bool was_at_limit = is_resource_limit(peer_.room.fault());
   if (!report.is_full)
     peer_.info(was_at_limit ? "event=resource_limit_passed" : "event=disk_has_room");
   else if (is_resource_limit(report.cause))
@@ -276,10 +428,10 @@ void raft::handle_always(const disk_room& report) {
     peer_.out.facts.push_back(fact::of(fact::weight::error,
                                        "event=files_missing file=", in_log_quotes(report.missing_file),
                                        " remedy=\"back up now, and do not restart this node; see troupe status\""));
-  if (is_leader())
-    become(leading()->yield_if_full());
 }
 
+// Each peer compacts its log on its own (§7). It keeps the index and term of the last entry that goes, because the
+// next AppendEntries may name that entry as its previous one.
 void raft::handle(raft_event::compact event) {
   if (event.up_to < peer_.log.base().index)
     return;
@@ -292,17 +444,23 @@ void raft::handle(raft_event::compact event) {
 
 // -- what only a leader takes ----------------------------------------------------------------------------------------
 
+// A follower's reply takes three steps. Here its term is checked (§5.1), and `leader::admit` drops it if it is stale.
+// Then that follower's replicator matches it with its request. What it proves comes back as `follower_heard`.
 void raft::admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost) {
-  if (adopt_higher_term(about))
-    return;
-  peer_.counters.stale_replies_dropped += is_leader() ? 0 : 1;
-  peer_.out.is_for_replicator = is_leader() && leading()->admit(about, incarnation, lost);
+  if (has_higher_term(about))
+    adopt_higher_term(about);
+  else if (is_leader())
+    peer_.out.is_for_replicator = leading()->admit(about, incarnation, lost);
+  else
+    ++peer_.counters.stale_replies_dropped;
 }
 
+// The term may have changed while the replicator had the reply. So it is checked again.
 void raft::handle(const follower_heard& report) {
   if (is_current(report))
-    return become(leading()->handle(report));
-  ++peer_.counters.stale_replies_dropped;
+    become(leading()->handle(report));
+  else
+    ++peer_.counters.stale_replies_dropped;
 }
 
 void raft::handle(raft_event::flush event) {
@@ -311,7 +469,10 @@ void raft::handle(raft_event::flush event) {
 }
 
 void raft::handle(raft_event::check_time) {
-  if (is_leader() && !leading()->keep_time())
+  if (!is_leader())
+    return;
+  const bool is_time_ready = leading()->keep_time();
+  if (!is_time_ready)
     peer_.out.refused = refusal::no_leader;
 }
 
@@ -331,23 +492,38 @@ void raft::handle(raft_event::restart_replicator event) {
 }
 
 void raft::handle_always(const raft_event::propose& event) {
-  peer_.out.refused = serves() ? leading()->propose(event.block, event.has_requests) : why_not_served();
+  if (serves())
+    peer_.out.refused = leading()->propose(event.block, event.has_requests);
+  else
+    peer_.out.refused = why_not_served();
 }
 
 void raft::handle_always(raft_event::gather event) {
-  peer_.out.refused = serves() ? leading()->gather(event.command) : why_not_served();
+  if (serves())
+    peer_.out.refused = leading()->gather(event.command);
+  else
+    peer_.out.refused = why_not_served();
 }
 
 void raft::handle_always(const raft_event::read& event) {
-  peer_.out.refused = serves() ? leading()->read(event) : why_not_served();
+  if (serves())
+    peer_.out.refused = leading()->read(event);
+  else
+    peer_.out.refused = why_not_served();
 }
 
 void raft::handle_always(const hand_over& request) {
-  peer_.out.why_not = is_leader() ? leading()->hand_over(request.to) : "this node does not lead";
+  if (is_leader())
+    peer_.out.why_not = leading()->hand_over(request.to);
+  else
+    peer_.out.why_not = "this node does not lead";
 }
 
 void raft::handle_always(const change_request& request) {
-  peer_.out.change = serves() ? leading()->change_members(request) : change_step{.why = "the leader is changing"};
+  if (serves())
+    peer_.out.change = leading()->change_members(request);
+  else
+    peer_.out.change = change_step{.why = "the leader is changing"};
 }
 
 } // namespace troupe

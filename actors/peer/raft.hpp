@@ -1,5 +1,6 @@
 /// \file
 /// Raft (paper, Figure 2) as one function: `step(event, now) -> output`. It has no clock, no I/O and no CAF.
+/// README.md says how to read this folder, and which sources its comments cite.
 #pragma once
 
 #include "actors/peer/candidate.hpp"
@@ -35,7 +36,8 @@ public:
 
   /// Sets the wall clock for the next steps. It was read between `before` and `now`.
   void set_wall_time(std::int64_t wall, instant before, instant now) {
-    peer_.clock.clocks.note_own(peer_.wall_time = wall, before, now);
+    peer_.wall_time = wall;
+    peer_.clock.clocks.note_own(wall, before, now);
   }
   /// See `log_clock::expect_offset`.
   void expect_time_offset() { peer_.clock.expect_offset(); }
@@ -84,6 +86,12 @@ public:
 
 private:
   enum class phase { made, active, stopped };
+  /// What a peer makes of a request whose sender claims to lead.
+  enum class leader_claim {
+    accepted, ///< The peer now follows the sender, in the sender's term.
+    outdated, ///< The sender's term is older. It gets a refusal.
+    invalid   ///< No correct member could have sent the request. It gets no reply.
+  };
 
   void handle(const request_vote& request);
   void handle(const vote_reply& reply);
@@ -122,24 +130,45 @@ private:
 
   [[nodiscard]] raft_output finish_step();
   void become(next_role next);
-  bool adopt_higher_term(const envelope& about);
-  /// Returns why the vote is refused. Empty: it is granted.
-  [[nodiscard]] std::string_view grant_vote(const request_vote& request);
-  [[nodiscard]] bool accept_leader(const envelope& about, bool is_well_formed);
-  void admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost);
+  [[nodiscard]] next_role become_candidate(next_role next);
+  [[nodiscard]] bool has_higher_term(const envelope& about) const;
+  /// Requires `has_higher_term(about)`: a term never falls.
+  void adopt_higher_term(const envelope& about);
+
+  [[nodiscard]] bool note_pause(duration late);
+  void handle_election_timeout();
+  [[nodiscard]] bool note_timeout_if_full();
   [[nodiscard]] instant election_deadline() const { return std::max(peer_.timer.deadline(), peer_.may_stand_at()); }
   [[nodiscard]] bool awaits_own_vote() const {
     return !peer_.disk.is_durable(peer_.vote) && !TROUPE_MUTANT(timer_ignores_vote_write);
   }
+
+  /// Returns why the vote is refused. Empty: it is granted.
+  [[nodiscard]] std::string_view grant_vote(const request_vote& request);
+  /// Likewise for a pre-vote.
+  [[nodiscard]] std::string_view grant_pre_vote(const request_vote& request);
+  [[nodiscard]] std::string_view why_candidate_is_ignored(const request_vote& request) const;
+  void reply_to_candidate(const request_vote& request, std::string_view why_refused);
+
+  [[nodiscard]] leader_claim accept_leader(const envelope& about, bool is_well_formed);
+  void measure_leader_silence(term_number term);
+  void admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost);
+  void log_room_change(const disk_room& report);
+
+  // Each of these three returns null unless the peer has that role.
+  [[nodiscard]] role::follower* following() { return std::get_if<role::follower>(&role_); }
+  [[nodiscard]] role::candidate* campaigning() { return std::get_if<role::candidate>(&role_); }
   [[nodiscard]] role::leader* leading() { return std::get_if<role::leader>(&role_); }
+  [[nodiscard]] bool is_follower() const { return std::holds_alternative<role::follower>(role_); }
   [[nodiscard]] bool serves() const { return is_leader() && !is_handing_over(); }
   [[nodiscard]] refusal why_not_served() const { return is_stopped() ? refusal::stopped : refusal::no_leader; }
 
   raft_state peer_;
+  /// A role's state ends with the role. So a leader of a later term starts with no matchIndex, read or lease.
   std::variant<role::follower, role::candidate, role::leader> role_{role::follower{peer_}};
   snapshot_receiver receiver_{peer_};
   phase phase_ = phase::made;
-  unsigned deferred_elections_ = 0;            ///< In a row, while the disk is full.
+  unsigned timeouts_while_full_ = 0;           ///< Election timeouts since the disk became full.
   std::pair<term_number, instant> last_heard_; ///< The last message from any leader. A pre-vote does not reset it.
   std::string_view last_refusal_;
 };

@@ -7,6 +7,8 @@
 
 namespace troupe {
 
+// A restart keeps term, vote and log (Figure 2, persistent state; thesis 3.8). The commit index is not stored.
+// It begins at the newest snapshot, which holds only committed entries, and the next leader raises it again.
 raft_state::raft_state(peer_id self, group_id group, const recovered_members& members, const recovered_group& recovered,
                        peer_options given)
     : self{self}, group{group}, options{std::move(given)}, vote{recovered.vote}, log{recovered}, history{members},
@@ -18,7 +20,8 @@ raft_state::raft_state(peer_id self, group_id group, const recovered_members& me
     // The snapshot may have become durable before the vote of its term. That vote was never sent.
     if (term() < at.term)
       vote = {at.term, nobody, vote.lost};
-    history.commit(commit = at.index);
+    commit = at.index;
+    history.commit(commit);
     // A durable snapshot overrides the log, because power may have failed between the two writes.
     if (!log.has(at) || TROUPE_MUTANT(restart_drops_suffix)) {
       log.begin_behind(at, time);
@@ -52,17 +55,18 @@ void raft_state::confirm(std::uint64_t stamp) {
 //
 // Group 0 defers only for a backlog that is older than a timeout, so mere load delays no failover.
 // For example, the leader dies while node 1 is a minute behind. Node 1 would stand first. Now node 2 does, 20 ms later.
-bool raft_state::defer_election() {
+bool raft_state::should_defer_election() const {
   const auto& times = options.times;
   const bool is_far_behind =
       backlog.waited(now) > times.election_timeout_min && !TROUPE_MUTANT(lagging_follower_runs_first);
-  if (!(group == group_id{} ? is_far_behind : applied < commit) || now >= timer.deadline() + times.election_timeout_max
-      || is_quorum(members(), [this](peer_id id) { return id == self; }))
+  const bool is_behind = group == group_id{} ? is_far_behind : applied < commit;
+  if (!is_behind || now >= timer.deadline() + times.election_timeout_max)
     return false;
-  deferred_until = now + leader_watch::pace;
-  return true;
+  const bool is_only_voter = is_quorum(members(), [this](peer_id id) { return id == self; });
+  return !is_only_voter;
 }
 
+// A configuration counts as soon as it is in the log, committed or not (§6). So `history` follows each append and cut.
 void raft_state::append(const entry_batch& batch) {
   log.append(batch);
   history.append(batch);
@@ -78,18 +82,21 @@ void raft_state::cut(log_index from) {
   disk.cut(from);
 }
 
+// A lower index is no news. For example, a new leader may not know yet all that its predecessor has committed.
 void raft_state::set_commit(log_index index) {
   if (index <= commit && !TROUPE_MUTANT(commit_index_falls))
     return;
   TROUPE_ASSERT(index <= log.last_index(), "nothing is committed that is not in the log",
                 "entry " + text(index) + " is to be, and the log ends at " + text(log.last_index()));
-  history.commit(commit = index);
+  commit = index;
+  history.commit(commit);
   backlog.note_commit(commit, now);
   out.commit_advanced = true;
 }
 
 void raft_state::set_leader(peer_id id) {
-  if (std::exchange(leader, id) == id || id == nobody)
+  const auto previous = std::exchange(leader, id);
+  if (id == previous || id == nobody)
     return;
   ++counters.leader_changes;
   info("event=leader leader=", id, " term=", term());

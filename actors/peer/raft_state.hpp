@@ -49,6 +49,7 @@ struct raft_state {
   [[nodiscard]] const configuration& members() const { return history.ids(); }
   [[nodiscard]] envelope to(peer_id receiver) const { return {group, self, receiver, term()}; }
   /// Returns false while the log may lack entries that this peer has acknowledged (`hard_state::lost`).
+  /// The paper assumes that a disk loses nothing. `raft::grant_vote` shows what such a vote would break.
   [[nodiscard]] bool can_vote() const { return vote.lost == 0 || TROUPE_MUTANT(votes_after_log_loss); }
   [[nodiscard]] instant disk_stalls_at() const { return disk.stalls_at(options.times.election_timeout_min); }
   /// Returns whether this peer may start an election. A peer whose disk hangs could not record its own vote.
@@ -57,10 +58,14 @@ struct raft_state {
   [[nodiscard]] bool may_promise() const { return has_feature(levels.own.promised, feature::read_leases); }
   /// Returns from when this peer may start an election, unless its leader asks for one.
   [[nodiscard]] instant may_stand_at() const {
-    return std::max(TROUPE_MUTANT(campaigns_despite_promise) ? instant{} : promise.until(), deferred_until);
+    auto promised_until = promise.until(); // A candidate votes for itself, which would break the promise.
+    if (TROUPE_MUTANT(campaigns_despite_promise))
+      promised_until = {};
+    return std::max(promised_until, deferred_until);
   }
-  /// An election is due. Returns true, and defers it briefly, if this replica could not serve at once.
-  [[nodiscard]] bool defer_election();
+  /// Returns whether a due election should wait, because this replica could not serve at once.
+  [[nodiscard]] bool should_defer_election() const;
+  void defer_election() { deferred_until = now + leader_watch::pace; }
 
   /// Returns a reply that refuses `request`, for the caller to amend. It names the request that it answers.
   template <class Reply>
@@ -69,7 +74,10 @@ struct raft_state {
     reply.about = to(request.about.from);
     reply.incarnation = request.incarnation;
     reply.number = request.number;
-    reply.read_round = request.about.term == term() || TROUPE_MUTANT(old_term_confirms_read) ? request.read_round : 0;
+    // Read rounds begin anew in each term. The sender may lead again by now, and take an old round for a present one.
+    const bool is_of_this_term = request.about.term == term();
+    if (is_of_this_term || TROUPE_MUTANT(old_term_confirms_read))
+      reply.read_round = request.read_round;
     reply.lost = vote.lost;
     return reply;
   }
@@ -82,6 +90,7 @@ struct raft_state {
   void confirm(std::uint64_t stamp);
 
   void append(const entry_batch& batch);
+  /// Deletes the entries from that index on. None of them may be committed. See `follower::append`.
   void cut(log_index from);
   /// Raises the commit index. It never falls.
   void set_commit(log_index index);
@@ -93,30 +102,34 @@ struct raft_state {
   peer_id self;
   group_id group;
   peer_options options;
+  /// currentTerm and votedFor. The term never falls, and within a term a vote is never changed.
   hard_state vote;
+  /// log[]. Its end may not be durable yet: `disk` knows how far it is.
   raft_log log;
+  /// commitIndex. It falls only by a restart, and never passes the log's end. No entry up to it is ever replaced.
   log_index commit;
-  peer_id leader;
-  member_history history;
+  peer_id leader;         ///< The leader of the present term, or `nobody` if this peer knows none.
+  member_history history; ///< The configurations in `log`, and the newest one that is known to be committed.
   std::optional<snapshot_mark> snapshot; ///< The newest durable one.
   durability disk;
   disk_room room; ///< The persister's last report.
   election_timer timer;
   leader_watch watch;
-  lease_promise promise;
+  lease_promise promise; ///< Outlasts terms and roles. While it binds, only a transfer gets a vote.
   level_state levels;
+  /// Numbers the pre-votes and elections. It begins at random, so no reply from before a restart fits a new one.
   std::uint64_t vote_round;
   std::optional<instant> up_to_date_at; ///< When this peer last had all that its leader had committed.
   std::optional<instant> confirmed_at;  ///< See `confirm`. Stale reads go by it.
   std::uint64_t stamp_salt = vote_round;
   instant began_at{};
   log_clock clock{self, options.times.election_timeout_max, options.wall_clock != nullptr};
-  log_index applied;
+  log_index applied;    ///< lastApplied, as the applier has last reported it.
   instant applied_at{}; ///< When the applier last finished entries, even a part of a portion.
   apply_backlog backlog;
   /// The members whose rollback this peer has noticed as leader, and when. See `leader::note_rollback`.
   std::map<peer_id, instant> rolled_back;
-  instant deferred_until = instant::min(); ///< See `defer_election`.
+  instant deferred_until = instant::min(); ///< See `should_defer_election`.
   peer_counters counters;
 
   instant now{};              ///< The time of the present step.
