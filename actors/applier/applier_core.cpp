@@ -41,14 +41,21 @@ applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_m
   sessions_ = on_disk_->start().sessions;
 }
 
+void applier_core::report_progress(duration goal) {
+  sizes_.emplace(call_sizes{call_size{goal}, call_size{goal}});
+  if (service_)
+    service_->set_goal(goal);
+}
+
 // After 5 ms, or 4 MiB of answers, other actors get the thread. For one command that takes longer, see `compute`.
 void applier_core::handle(work_on) try {
   drops_.advance(*machine_);
   const bool only_frees =
       work_.empty() || (drops_.is_freeing() && std::holds_alternative<load_snapshot>(work_.front()));
-  waits_ = waits_for_time_slice_ = out_.yields =
+  out_.yields =
       only_frees || now_ - time_slice_.began >= time_slice || time_slice_.answer_bytes >= std::size_t{4} << 20;
-  if (!waits_)
+  waits_for_ = out_.yields ? wait::time_slice : wait::nothing;
+  if (!out_.yields)
     std::visit([this](auto& next) { advance(next); }, work_.front());
 } catch (const std::exception& failure) {
   fail(std::string{"state machine: "} + failure.what());
@@ -62,12 +69,11 @@ void applier_core::note_end(applier_output& out, instant now) {
   unreported_work_ += now - now_;
   if (std::exchange(was_applying_, false))
     applying_ += now - now_;
-  if (std::exchange(was_hashing_, false))
-    hashing_ += now - now_;
+  hashes_.note_step(now - now_);
   for (auto& each : out.to_peer)
     if (auto* report = std::get_if<applied>(&each)) {
       report->took = std::exchange(applying_, {});
-      report->hashing_took = std::exchange(hashing_, {});
+      report->hashing_took = hashes_.take_time_spent();
       unreported_work_ = {};
     }
   if (sizes_ && unreported_work_ >= time_slice) {
@@ -88,7 +94,7 @@ void applier_core::advance(applier_probe) {
 
 void applier_core::fail(std::string why) {
   out_.failure = std::move(why);
-  waits_ = true;
+  waits_for_ = wait::shutdown;
 }
 
 // A client gets its answer here: the entry is committed, and now applied.
@@ -108,10 +114,8 @@ void applier_core::answer(answered_portion<awaiting> portion, bool is_of_replica
 // A service gets more entries only when it has handled the last ones. That bounds its mailbox.
 void applier_core::advance(entries& batch) {
   was_applying_ = true;
-  if (hash_entry_) { // It has a step of its own, so that `note_end` times nothing else.
-    was_hashing_ = true;
-    return compare_hashes(*std::exchange(hash_entry_, std::nullopt));
-  }
+  if (hashes_.is_due()) // Hashing has a step of its own, so that `note_end` times nothing else.
+    return hashes_.execute_due(*machine_, sessions_, agenda_);
   if (!keeps_fork_)
     speculative_.reset();
   if (applied_ < resumed())
@@ -125,10 +129,10 @@ void applier_core::advance(entries& batch) {
     const auto term_before = is_alone ? applied_term_ : batch.batch_of(batch.last().before()).term();
     out_.probes_service = service_ && term_before == batch.batches().back().term();
   }
-  if (batch.is_done() && !hash_entry_ && out_.failure.empty()) {
+  if (batch.is_done() && !hashes_.is_due() && out_.failure.empty()) {
     pass_time(batch);
     finish_front();
-  } else if (service_ && service_->count_gathered() >= size_of_call(&call_sizes::commands)) {
+  } else if (service_ && service_->is_full(now_)) {
     deliver_gathered();
   } else if (!service_ && !batch.is_done()) { // A state machine need not use `end_answer`.
     finished_->raise(batch.next_index().before());
@@ -168,9 +172,10 @@ void applier_core::apply_commands(entries& batch) {
   const auto next = sessions_.judge(batch.next_term());
   const bool runs = next.what == verdict::next || next.what == verdict::unnumbered;
   const bool is_own = next.what == verdict::next && next.id == own_.id && next.first + next.count > own_.first;
+  const auto room = service_ ? service_->room(now_) : size_of_call(&call_sizes::commands);
   std::size_t most = next.count;
-  if (const auto size = size_of_call(&call_sizes::commands); runs)
-    most = std::min(most, size - std::min(size - 1, service_ ? service_->count_gathered() : 0));
+  if (runs)
+    most = std::min(most, room);
   if (agenda_ != nullptr && !TROUPE_MUTANT(command_overtakes_timer))
     most = std::min<std::size_t>(most, timed_.next() - batch.next_index());
   std::string whole;
@@ -179,8 +184,10 @@ void applier_core::apply_commands(entries& batch) {
     pieces_.complete(batch.next_commands(most = 1).front(), whole);
   else if (builder_ != nullptr && runs)
     most = builder_->count_ready(batch.next_commands(most));
-  if (waits_ = waits_for_part_ = most == 0; waits_)
+  if (most == 0) {
+    waits_for_ = wait::part;
     return;
+  }
   const auto note_allocated = [this](std::uint64_t bytes) {
     if (speculative_) {
       speculative_->add_cost_of_state(bytes);
@@ -214,7 +221,7 @@ void applier_core::execute(const entry_view& entry) {
   else if (entry.kind == entry_kind::no_op)
     acknowledge_effects(entry);
   else if (entry.kind == entry_kind::state_hash)
-    hash_entry_ = entry;
+    hashes_.set_due(entry);
   else if (entry.kind == entry_kind::level)
     raise_level(entry);
   else if (entry.kind == entry_kind::time_offset)
@@ -297,18 +304,16 @@ void applier_core::set_time_back(const entry_view& entry) {
 }
 
 void applier_core::handle(service_done) {
-  const auto handled = service_->note_handled();
-  finished_->raise(handled.last);
+  waits_for_ = wait::nothing;
+  service_->note_handled(now_);
+  finished_->raise(service_->handled());
   const auto* batch = std::get_if<entries>(&work_.front());
-  if (sizes_ && batch != nullptr)
-    sizes_->commands.note_call(handled.commands, handled.began, now_);
-  if (batch == nullptr || (batch->is_done() && !hash_entry_))
-    return finish_front();
-  waits_ = false;
+  if (batch == nullptr || (batch->is_done() && !hashes_.is_due()))
+    finish_front();
 }
 
 void applier_core::deliver(service_delivery next) {
-  waits_ = true;
+  waits_for_ = wait::service;
   out_.to_service = std::move(next);
 }
 
@@ -317,9 +322,8 @@ void applier_core::deliver_gathered() {
 }
 
 void applier_core::finish_front() {
-  if (service_ && service_->count_gathered() > 0)
+  if (service_ && service_->has_commands())
     return deliver_gathered();
-  waits_ = false;
   const auto* batch = std::get_if<entries>(&work_.front());
   const auto at =
       batch != nullptr ? batch->batches().back().last_position() : std::get<load_snapshot>(work_.front()).what.at;
@@ -351,8 +355,7 @@ void applier_core::finish_front() {
 }
 
 applied applier_core::report_applied(std::size_t bytes) const {
-  const auto hashed = hashes_.empty() ? std::nullopt : std::optional{hashes_.back()};
-  return {group_, applied_, bytes, hashed, level_, machine_->time_offset(), report_agenda()};
+  return {group_, applied_, bytes, hashes_.newest(), level_, machine_->time_offset(), report_agenda()};
 }
 
 std::shared_ptr<const agenda_report> applier_core::report_agenda() const {
@@ -362,27 +365,6 @@ std::shared_ptr<const agenda_report> applier_core::report_agenda() const {
   const auto end = all.begin() + static_cast<std::ptrdiff_t>(std::min(all.size(), agenda_report::most_effects));
   return std::make_shared<agenda_report>(agenda_report{
       agenda_->next_due(), agenda_->effect_bytes(), {all.begin(), end}, agenda_->monitors().shortest_silences()});
-}
-
-// Every node hashes its state at this entry. The entry also carries the leader's hash at an earlier one.
-void applier_core::compare_hashes(const entry_view& place) {
-  constexpr std::size_t remembered = 16;
-  if (!checks_hashes_)
-    return;
-  const auto claim = decode_hashed_place(place.content);
-  for (const auto& mine : hashes_)
-    if (claim && mine.index == claim->index && mine.hash != claim->hash)
-      throw std::runtime_error{"the state after index " + text(mine.index) + " is not the leader's (hash "
-                               + std::to_string(mine.hash) + ", the leader's " + std::to_string(claim->hash)
-                               + "): it was damaged in memory, or the state machine is not deterministic. A restart "
-                                 "builds it anew from snapshot and log. A changed program needs a new version. If "
-                                 "every restart stops here, see \"Replicas that differ\" in docs/develop/versions.md"};
-  if (const auto hash = machine_->state_hash()) {
-    const auto of_sessions = sessions_.empty() ? 0 : crc32c(sessions_.encode());
-    hashes_.push_back({place.index, *hash ^ of_sessions ^ (agenda_ != nullptr ? agenda_->checksum() : 0)});
-  }
-  if (hashes_.size() > remembered)
-    hashes_.pop_front();
 }
 
 // -- queries ---------------------------------------------------------------------------------------------------------
@@ -407,7 +389,7 @@ void applier_core::handle(answer_queries request) {
 }
 
 bool applier_core::is_about_to_apply(log_index index) const {
-  return waits_for_time_slice_ && std::ranges::any_of(work_, [index](const work& each) {
+  return waits_for_ == wait::time_slice && std::ranges::any_of(work_, [index](const work& each) {
            return std::holds_alternative<entries>(each) && std::get<entries>(each).last() >= index;
          });
 }
@@ -569,9 +551,12 @@ void applier_core::advance(const load_snapshot& request) {
   if (on_disk_ && request.what.at.index <= resumed())
     return finish_front();
   if (!built_.state) {
-    waits_ = !skip_to_newest_snapshot() && !views_.clear_for_snapshot(*machine_);
-    if (waits_)
-      out_.build = {group_, request.what, machine_};
+    if (skip_to_newest_snapshot())
+      return;
+    if (views_.clear_for_snapshot(*machine_))
+      return;
+    waits_for_ = wait::snapshot;
+    out_.build = {group_, request.what, machine_};
     return;
   }
   auto loaded = load_agenda(std::exchange(built_.agenda, {}), agenda_ != nullptr);
@@ -587,7 +572,7 @@ void applier_core::advance(const load_snapshot& request) {
   if (machine_->measure_state().bytes > 0) // The log after the snapshot may delete it all before the next visit.
     state_bytes_ = request.what.size_bytes;
   pieces_ = {};
-  hashes_.clear();
+  hashes_.forget();
   if (service_)
     return deliver(service_->take_snapshot(request.what.at, now_));
   finish_front();
@@ -597,7 +582,7 @@ void applier_core::advance(const load_snapshot& request) {
 void applier_core::handle(state_built built) {
   if (built.is_part)
     return receive_part(std::move(built.state));
-  waits_ = false;
+  waits_for_ = wait::nothing;
   if (!covers(supported_, built.level))
     fail("the snapshot " + unsupported_level(built.level, supported_));
   else if (built.trouble.empty())
@@ -609,8 +594,8 @@ void applier_core::handle(state_built built) {
 void applier_core::receive_part(std::shared_ptr<built_state> part) {
   part->take_place();
   out_.old_state = std::move(part);
-  if (std::exchange(waits_for_part_, false))
-    waits_ = false;
+  if (waits_for_ == wait::part)
+    waits_for_ = wait::nothing;
 }
 
 // Visits move behind that snapshot, because the state may be cleared already.

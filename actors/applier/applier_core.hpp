@@ -10,6 +10,7 @@
 #include "actors/applier/service_feed.hpp"
 #include "actors/applier/speculation_policy.hpp"
 #include "actors/applier/speculative_state.hpp"
+#include "actors/applier/state_hashes.hpp"
 #include "actors/applier/view_guard.hpp"
 #include "actors/applier/workload.hpp"
 #include "messages/application.hpp"
@@ -68,14 +69,14 @@ public:
 
   /// Returns whether `work_on` is due.
   [[nodiscard]] bool has_work() const {
-    return (!work_.empty() || drops_.is_freeing()) && !waits_ && !views_.awaits_release();
+    return (!work_.empty() || drops_.is_freeing()) && waits_for_ == wait::nothing && !views_.awaits_release();
   }
 
   /// See `view_guard::set_sender`. `view_released` is to follow each call.
   void set_release_sender(view_guard::release_sender send) { views_.set_sender(std::move(send)); }
 
   /// The applier neither hashes the state nor checks a logged hash.
-  void ignore_hashes() { checks_hashes_ = false; }
+  void ignore_hashes() { hashes_.ignore(); }
 
   /// Queries that are `grace` past their deadline are refused instead of executed. Nobody awaits them any more.
   void drop_overdue_queries(duration grace) { query_grace_ = grace; }
@@ -84,7 +85,7 @@ public:
   void limit_held_bytes(std::size_t most) { max_held_bytes_ = most; }
 
   /// The applier reports progress within long work. It sizes its calls so that each takes about `goal`.
-  void report_progress(duration goal) { sizes_.emplace(call_sizes{call_size{goal}, call_size{goal}}); }
+  void report_progress(duration goal);
 
   /// `finished` is to show how far the state machine or service has come, also within a call.
   void share_progress(std::shared_ptr<finished_index> finished) { finished_ = std::move(finished); }
@@ -97,6 +98,15 @@ private:
   struct call_sizes {
     call_size commands;
     call_size queries;
+  };
+  /// Why the work stands still. Each wait begins where work is done, so two never overlap.
+  enum class wait : std::uint8_t {
+    nothing,
+    time_slice, ///< Other actors have the thread, until `apply_due`.
+    service,    ///< A delivery is under way, until `service_done`.
+    snapshot,   ///< The disk worker builds the snapshot's state, until `state_built`.
+    part,       ///< The next command needs a part of the state, until a `state_built` with `is_part`.
+    shutdown,   ///< The applier has failed, and the node must end.
   };
 
   void handle(apply_entries request) {
@@ -114,7 +124,7 @@ private:
   void handle(state_built built);
   void receive_part(std::shared_ptr<built_state> part);
   void handle(service_done);
-  void handle(apply_due) { waits_ = waits_for_time_slice_ = false; }
+  void handle(apply_due) { waits_for_ = wait::nothing; }
   void handle(view_released) { views_.note_released(); }
   void handle(held_due);
   void handle(work_on);
@@ -150,7 +160,6 @@ private:
   void acknowledge_effects(const entry_view& entry);
   void raise_level(const entry_view& entry);
   void set_time_back(const entry_view& entry);
-  void compare_hashes(const entry_view& place);
   void fail(std::string why);
   void deliver(service_delivery next);
   void deliver_gathered();
@@ -179,24 +188,18 @@ private:
   view_guard views_;
   drop_pace drops_;
   std::deque<work> work_;
-  bool waits_ = false; ///< The applier awaits the service, the disk worker, a part, or its next time slice.
-  bool waits_for_part_ = false;
-  bool waits_for_time_slice_ = false;
+  wait waits_for_ = wait::nothing;
   state_built built_; ///< For the snapshot at the front of `work_`.
   log_index applied_;
   term_number applied_term_;
   std::shared_ptr<finished_index> finished_ = std::make_shared<finished_index>();
-  std::uint64_t state_bytes_ = 0;   ///< The state's size, as last reported to the peer.
-  bool was_applying_ = false;       ///< The last `work_on` has worked on entries.
-  duration applying_{};             ///< Spent on entries since the last `applied`.
-  std::deque<hashed_place> hashes_; ///< The newest few hashes. The leader's entry may refer to any of them.
-  bool checks_hashes_ = true;
-  std::optional<entry_view> hash_entry_; ///< Of the entries at the front of `work_`. The next `work_on` executes it.
-  bool was_hashing_ = false;             ///< The last `work_on` has done that.
-  duration hashing_{};                   ///< Spent on that since the last `applied`.
+  std::uint64_t state_bytes_ = 0; ///< The state's size, as last reported to the peer.
+  bool was_applying_ = false;     ///< The last `work_on` has worked on entries.
+  duration applying_{};           ///< Spent on entries since the last `applied`.
+  state_hashes hashes_;
   std::optional<duration> query_grace_;
-  std::optional<call_sizes> sizes_;
-  std::size_t called_with_ = 0; ///< The operations of the last `work_on`.
+  std::optional<call_sizes> sizes_; ///< Of a state machine's calls. `service_` sizes its deliveries itself.
+  std::size_t called_with_ = 0;     ///< The operations of the last `work_on`.
   duration unreported_work_{};
   std::multimap<log_index, answer_queries> held_;
   std::size_t held_bytes_ = 0;

@@ -1,13 +1,17 @@
 /// \file
-/// Gathers what a service is to receive, and knows how far it has come.
+/// Gathers and sizes the deliveries to a service, and knows how far the service has come.
 #pragma once
 
+#include "actors/applier/call_size.hpp"
+#include "messages/mutant_names.hpp"
 #include "troupe/batch_messages.hpp"
 #include "troupe/client_messages.hpp"
 #include "troupe/state_machine.hpp"
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -31,7 +35,17 @@ public:
   std::unique_ptr<state_view> save() override { return view_of({}); } // The service offers snapshots by itself.
   void load(chunk_source& chunks) override { loaded_ = shared_bytes{read_all(chunks)}; }
 
-  [[nodiscard]] std::size_t count_gathered() const { return gathered_.size(); }
+  /// Sizes the deliveries so that the service takes about `goal` for each. Without a goal, none is ever full.
+  void set_goal(duration goal) { size_.emplace(goal); }
+
+  [[nodiscard]] bool has_commands() const { return !gathered_.empty(); }
+  /// Returns whether the gathered commands fill a delivery.
+  [[nodiscard]] bool is_full(instant now) { return gathered_.size() >= most_commands(now); }
+  /// Returns how many more commands fit into the next delivery, and at least 1.
+  [[nodiscard]] std::size_t room(instant now) {
+    const auto most = most_commands(now);
+    return most > gathered_.size() ? most - gathered_.size() : 1;
+  }
 
   /// Returns the gathered commands. There must be some, and `batches` must hold their bytes.
   [[nodiscard]] applied_commands take_commands(const std::vector<entry_batch>& batches, instant now) {
@@ -48,22 +62,30 @@ public:
     return {self_, at.index, at.term, std::exchange(loaded_, {})};
   }
 
-  struct delivery {
-    log_index last;
-    std::size_t commands = 0;
-    instant began;
-  };
-
-  /// Notes that the service has handled the last delivery, and returns that.
-  delivery note_handled() {
+  /// Notes that the service has handled the delivery under way.
+  void note_handled(instant now) {
     handled_ = under_way_.last;
-    return under_way_;
+    if (size_ && under_way_.commands > 0)
+      size_->note_call(under_way_.commands, under_way_.began, now);
   }
   /// Returns the last command or snapshot that the service has handled.
   [[nodiscard]] log_index handled() const { return handled_; }
 
 private:
+  struct delivery {
+    log_index last;
+    std::size_t commands = 0; ///< 0 for a snapshot.
+    instant began;
+  };
+
+  [[nodiscard]] std::size_t most_commands(instant now) {
+    if (TROUPE_MUTANT(calls_ignore_cost))
+      return SIZE_MAX;
+    return size_ ? size_->next(now) : SIZE_MAX;
+  }
+
   peer_id self_;
+  std::optional<call_size> size_;
   std::vector<applied_commands::entry> gathered_;
   shared_bytes loaded_;
   delivery under_way_;
