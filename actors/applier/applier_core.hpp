@@ -99,7 +99,7 @@ private:
     call_size commands;
     call_size queries;
   };
-  /// Why the work stands still. Each wait begins where work is done, so two never overlap.
+  /// Why the work stands still. No work runs during a wait, so one value suffices.
   enum class wait : std::uint8_t {
     nothing,
     time_slice, ///< Other actors have the thread, until `apply_due`.

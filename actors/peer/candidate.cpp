@@ -91,7 +91,8 @@ bool candidate::answers_this_attempt(const vote_reply& reply) const {
   return reply.pre_vote == is_pre_vote_ && reply.round == round_ && (is_pre_vote_ || reply.about.term == peer_.term());
 }
 
-// A majority of votes makes a leader (§5.2). Any two majorities share a voter, so a term has at most one leader.
+// A majority of votes makes a leader (§5.2). Any two majorities share a voter, who votes once.
+// So a term has at most one leader.
 // A majority of pre-votes only starts the election.
 next_role candidate::count(peer_id voter, bool is_granted) {
   votes_.record(voter, is_granted);
@@ -113,7 +114,7 @@ next_role candidate::count_late_vote(peer_id voter, bool is_granted) {
   return {next_role::leader, cause_};
 }
 
-// Two candidates of one term may have split the votes. The one that the other would elect retries early.
+// Two candidates of one term may have split the votes. The one with the newer log, or the lower id, retries early.
 // It first waits for the remaining voters, as long again as its election has taken.
 // The paper leaves this to the random timeouts (§5.2). That works, too, but costs a whole timeout without a leader.
 void candidate::note_rival(const request_vote& request) {

@@ -44,7 +44,8 @@ void follower::watch_leader(peer_id id) {
 void follower::append(const append_entries& request, append_reply reply) {
   auto& disk = peer_.disk;
   follow_log_time(request);
-  if (disk.is_congested() && !request.batches.empty()) { // The disk hangs. The leader goes back to what is durable.
+  if (disk.is_congested() && !request.batches.empty()) {
+    // Too much already waits for the disk. The refusal names the durable end, so the leader resends from there.
     reply.last = disk.durable_last();
     disk.send(reply);
     return;
@@ -76,7 +77,7 @@ void follower::append(const append_entries& request, append_reply reply) {
   note_if_up_to_date(request);
   finish_repair(request.repair, durable);
 
-  // For the same reason, the reply acknowledges only what has matched. It leaves once those entries are durable.
+  // The reply, too, acknowledges only what has matched. It leaves once those entries are durable.
   reply.success = true;
   reply.match = plan.proven;
   if (TROUPE_MUTANT(acknowledges_unmatched))
@@ -87,7 +88,7 @@ void follower::append(const append_entries& request, append_reply reply) {
 }
 
 void follower::follow_log_time(const append_entries& request) {
-  if (request.number != 0) // A link generates requests with number 0 while a large message arrives.
+  if (request.number != 0) // Number 0 is a heartbeat that the link has made up while a large message arrives.
     peer_.clock.follow(request.about.term, request.times.log_time, request.times.clock_error, peer_.now);
 }
 
@@ -105,6 +106,7 @@ void follower::note_if_up_to_date(const append_entries& request) {
 }
 
 // A peer that has lost entries votes again once it has all that it may have acknowledged. See `leader::begin_repair`.
+// They must be durable here, and committed, so that no later leader can cut them again.
 void follower::finish_repair(const repair& goal, log_index durable) {
   const bool is_for_this_loss = peer_.vote.lost != 0 && goal.lost == peer_.vote.lost;
   const auto reached = std::min(durable, peer_.commit);

@@ -23,7 +23,8 @@ leader::leader(raft_state& peer) : peer_{peer} {
   peer_.out.followers_changed = true;
   peer_.set_leader(peer_.self);
   static_cast<void>(keep_time());
-  // Older entries and all reads wait for a commit in this term. With a no-op, they need no client's command (§8).
+  // Older entries and all reads wait for a commit in this term. A no-op provides that commit (§8).
+  // The course's tests turn it off, because they expect their first command at index 1.
   if (peer_.options.term_start_no_op)
     log_.append(single_entry(entry_kind::no_op));
 }
@@ -58,7 +59,7 @@ std::optional<refusal> leader::gather(std::string_view command) {
   return why;
 }
 
-// Checks the limits, and sets log time. Returns why the block is refused, if it is.
+// Returns why a block of entries is refused, if it is.
 // The paper has no limits. But while commits are slower than clients, uncommitted entries would fill the memory.
 std::optional<refusal> leader::prepare_append(block_size size) {
   if (size.proposed > peer_.options.limits.proposal_bytes)
@@ -78,8 +79,9 @@ void leader::handle(const raft_event::evaluated& event) {
     adopt_configuration();
 }
 
-// A command that no quorum can store is refused at once. Otherwise its client would wait for as long as disks are full.
-// With no full disk, `tick` notices a lost quorum.
+// A command is refused at once if this disk is full, or if full followers leave no connected quorum.
+// Otherwise its client would wait for as long as the disks are full. A quorum that is only unreachable is left to
+// `tick`.
 bool leader::has_disk_space_at_quorum() const {
   const auto has_room = [this](peer_id id) {
     return id == peer_.self || (!followers_.at(id).is_disk_full && is_connected(followers_.at(id)));
@@ -110,16 +112,18 @@ bool leader::finish_step() {
 // older, or if it answers a replicator that has been replaced since (`begin_repair` has an example).
 //
 // For example, node 2 acknowledges index 3 in term 1, and that reply is delayed. The leader restarts without entry 3,
-// wins term 2, and appends another entry 3. If the old reply counted, it would commit an entry that only it has.
+// which it had not synced. It wins term 2, and appends another entry 3. If the old reply counted, the leader would
+// commit an entry that only it has.
 //
 // A reply that is merely late counts, because within a term a follower keeps what it has acknowledged. It can raise
-// `match`, and never lowers it. A reply of a higher term does not get here: it has deposed the leader (`raft::admit`).
+// `match`, and never lowers it. A member's reply of a higher term has already deposed the leader (`raft::admit`).
 bool leader::is_current(peer_id id, term_number term, std::uint32_t incarnation) const {
   const auto found = followers_.find(id);
   const bool is_of_this_term = term == peer_.term() || TROUPE_MUTANT(R15);
   return is_of_this_term && found != followers_.end() && found->second.incarnation == incarnation;
 }
 
+// Drops stale replies, and those of non-members and of followers that were rolled back (`note_rollback`).
 // `lost` is usually 0. Otherwise it identifies a loss of entries on the follower's disk, which awaits its repair.
 bool leader::admit(const envelope& about, std::uint32_t incarnation, std::uint64_t lost) {
   if (!is_current(about.from, about.term, incarnation) || !peer_.history.hears(about.from)
@@ -141,6 +145,9 @@ bool leader::admit(const envelope& about, std::uint32_t incarnation, std::uint64
 }
 
 // A reply raises the follower's matchIndex (§5.3). Replies may come in any order, so each mark only rises.
+//
+// While a large message arrives, the follower's link makes up heartbeats. Their replies show that the follower lives.
+// They have no `times`, and so confirm no lease, clock or applied index.
 next_role leader::handle(const follower_heard& report) {
   TROUPE_ASSERT(report.match <= peer_.log.last_index(), "a follower proves only what it was sent",
                 "peer " + text(report.follower) + " is said to have entry " + text(report.match)
@@ -247,7 +254,7 @@ std::optional<log_index> leader::own_term_commit() const {
 }
 
 // All entries since the last flush share one write, and all reads share one round.
-// Under a lease, a round is opened only to renew it. So a lease ends when no reads come.
+// Under a lease, reads need no round. They open one only to renew the lease, which otherwise expires.
 void leader::flush(instant lease_time) {
   flushes_ = true;
   const bool takes_lease = reads_.has_fresh() && may_lease();
@@ -271,7 +278,7 @@ void leader::confirm_reads() {
   if (read_lease_.awaits_promises())
     read_lease_.grant(at_quorum(&follower_progress::lease_round, reads_.round()));
   acknowledged_round_ = at_quorum(&follower_progress::read_round, reads_.round());
-  auto round = acknowledged_round_; // A quorum has echoed it.
+  auto round = acknowledged_round_;
   if (TROUPE_MUTANT(reads_without_quorum))
     round = reads_.round();
   peer_.out.confirmed_reads = reads_.confirm(round, own_term_commit());
@@ -289,7 +296,8 @@ void leader::note_reading_follower(peer_id id) {
   one.spare.writes = false;
 }
 
-// A follower's request for a read names its term, and so is as good as an echo. Of three voters, the two are a quorum.
+// A follower's request for a read names its term, and so is as good as an echo.
+// With three voters, that follower and the leader are a quorum.
 // Both were in this term after the read began, so no later term had a leader then.
 // See docs/decisions/0046-follower-reads.md.
 bool leader::is_confirmed_by_pair(const raft_event::read& request) const {
@@ -344,7 +352,7 @@ void leader::confirm_leased_reads() {
 // For example, a follower has acknowledged index 90, and restarts with a log that damage has cut to 70.
 // Its first reply names a new loss. So `match` falls to 0, and a new replicator probes.
 // An older reply for 90 that arrives later has the old incarnation, and is dropped.
-// The follower votes again once it has all that this log has now (`follower::finish_repair`).
+// The follower votes again once all that this log has now is durable and committed there (`follower::finish_repair`).
 void leader::begin_repair(peer_id id, std::uint64_t lost) {
   auto& one = followers_.at(id);
   one.can_vote = false;
@@ -387,8 +395,8 @@ void leader::note_rollback(peer_id id) {
 }
 
 // A follower that was rolled back counts again once its forgotten votes are known to be harmless.
-// A later term's leader had a quorum, which includes a voter that was not rolled back. That voter never answers in
-// this term again. So if all such voters have done so since the rollback, the forgotten votes have elected nobody.
+// If a later leader exists, one of its voters was not rolled back. That voter has left this term for good.
+// So no later leader exists if each such voter has replied in this term since the rollback.
 // A voter with a damaged disk is no witness. While members change, another set of voters may have held an election.
 void leader::refill_rolled_back() {
   auto& suspects = peer_.rolled_back;

@@ -26,7 +26,7 @@ struct follower_progress {
   bool has_hung_up = true;  ///< It has not answered this leader yet, or its link has closed since.
   spare_for spare = {};     ///< See `leader::note_if_spare`.
   instant reads_until = {}; ///< It has reads that wait for its own log, so it is not spare until then.
-  instant confirmed_at{};   ///< Like `sent_at`, and never raised by a mere sign of life.
+  instant confirmed_at{};   ///< Like `sent_at`, but only by replies that have `times`. See `leader::handle`.
   follower_clock clock = {};
   std::uint64_t lease_round = 0;         ///< The newest read round with which it has promised a lease.
   std::optional<log_index> applied = {}; ///< By its newest reply. See `append_reply::applied`.
@@ -37,7 +37,7 @@ struct follower_progress {
 /// One object leads one term. It sends no entries itself: one replicator per follower does (actors/replicator).
 /// Transfers of leadership are in leader_transfer.cpp, and changes of members in leader_members.cpp.
 /// The trials before them are in leader_trials.cpp.
-/// `leader_log` holds scripts back, and `time_keeper` sets clocks.
+/// `leader_log` appends its entries, and `time_keeper` sets clocks.
 class leader {
 public:
   explicit leader(raft_state& peer);
@@ -90,7 +90,7 @@ public:
   [[nodiscard]] bool could_lead(peer_id id) const;
   /// Returns whether a committed entry has waited for that follower's applier for over an election timeout.
   [[nodiscard]] bool lags_in_apply(peer_id id) const;
-  /// Returns when the leader last reached a quorum; nothing until it has committed in its term.
+  /// Returns when the leader last reached a quorum. Until it commits in its term, returns the time of its earlier role.
   [[nodiscard]] std::optional<instant> up_to_date_at(instant now) const;
   /// Returns when a quorum last confirmed it, once it has committed in its term.
   [[nodiscard]] std::optional<instant> confirmed_at(instant now) const;

@@ -10,8 +10,9 @@
 
 namespace troupe {
 
-/// Appends blocks in the order in which the leader has accepted them. A request is evaluated for one place in the log,
-/// so it and all later blocks are held back until then (docs/decisions/0024-scripts.md).
+/// Appends blocks, which are runs of entries, in the order in which the leader has accepted them.
+/// A *request* here is a script. The leader evaluates it for one place in the log, and logs only its effects.
+/// So it and all later blocks are held back until then (docs/decisions/0024-scripts.md).
 class leader_log {
 public:
   explicit leader_log(raft_state& peer) : peer_{peer} {}

@@ -93,7 +93,8 @@ change_step leader::request_transfer(const change_request& request) {
 }
 
 change_step leader::begin_change(membership next) {
-  // The first entry only names the founders. Once it is committed, older programs are refused.
+  // A cluster's first members are in no entry. So the first change logs only those, and its next step logs `next`.
+  // Once that entry is committed, releases that cannot change members are refused.
   if (const auto& present = peer_.history.newest(); present.version == 0)
     next = {present.cluster_id, 1, present.members};
   append_configuration(next);
@@ -113,7 +114,7 @@ void leader::adopt_configuration() {
   const auto& next = peer_.history.newest();
   std::erase_if(followers_, [this](const auto& each) { return !peer_.members().is_member(each.first); });
   std::erase_if(peer_.rolled_back, [this](const auto& each) { return !followers_.contains(each.first); });
-  // Replies to an earlier member of the same id name other incarnations.
+  // Incarnations begin at 65,536 times the version. So a reply to an earlier member with the same id is stale.
   const follower_progress fresh{static_cast<std::uint32_t>(next.version << 16), peer_.log.last_position()};
   for (const auto id : peer_.members().members())
     if (id != peer_.self)

@@ -113,21 +113,21 @@ void leader::advance_transfer() {
   ask_successor(next);
 }
 
-// A transfer ends the read lease. A lease rests on the voters' promise to elect nobody, but the election that
-// `timeout_now` starts is exempt from that promise (`raft::why_candidate_is_ignored`).
+// A transfer ends read leases for the rest of the term. A lease rests on the voters' promise to elect nobody. But the
+// election that `timeout_now` starts is exempt from that promise (`raft::why_candidate_is_ignored`).
 //
-// For example, leader 1 has a lease until 15 ms, and asks node 2 at 5 ms. Node 2 wins with node 3, and commits x = 2
-// at 10 ms. None of that reaches node 1. With its lease, it would still answer x = 1 at 12 ms.
-//
-// Leases stay off for the rest of the term, even if the transfer fails. A paused node may read the request at any time.
+// During the transfer, the leader accepts no read. The danger comes after it has given up.
+// For example, leader 1 asks node 2, which is paused. Node 1 gives up, and gets a new lease from node 3.
+// Then node 2 wakes, wins with node 3, and commits x = 2. Under its lease, node 1 would still answer x = 1.
 void leader::ask_successor(peer_id id) {
   if (transfer_->asked.empty())
     transfer_->until = peer_.now + 3 * peer_.options.times.election_timeout_max; // Two elections may fail.
   transfer_->asked.push_back(id);
   transfer_->asked_at = peer_.now;
   peer_.info("event=hands_over heir=", id);
-  read_lease_.release();
-  if (!TROUPE_MUTANT(lease_after_transfer))
+  if (TROUPE_MUTANT(lease_after_transfer))
+    read_lease_.release();
+  else
     read_lease_.disable();
   peer_.disk.send(timeout_now{peer_.to(id)});
 }

@@ -22,6 +22,7 @@ leader::trial_result leader::try_members(const change_request& request, const st
   const auto has_any_applied = [&](log_index index) {
     return std::ranges::any_of(members, [&](peer_id id) { return has_applied(id, index); });
   };
+  // A member that reports no applied index passes for any index. It needs no trial.
   if (has_any_applied(log_index{std::numeric_limits<std::uint64_t>::max()}))
     return {.has_passed = true};
   const auto trial = trials_.follow(request, peer_.commit, peer_.now, [this] {

@@ -81,8 +81,9 @@ void raft::trim_unneeded_log(log_index applied) {
 
 // -- terms and roles (§5.1) ------------------------------------------------------------------------------------------
 
-// A node that is no member cannot raise the term. Otherwise a removed node, which gets no heartbeats, would time out
-// and depose one leader after the other (§6).
+// Only a member's term counts. Otherwise a late reply of a removed node, or of a replaced disk, could depose the
+// leader. `history.hears(id)` is that test: `id` is a committed member, and its link leads to that member's present
+// disk.
 bool raft::has_higher_term(const envelope& about) const {
   return about.term > peer_.term() && peer_.history.hears(about.from);
 }
@@ -123,7 +124,7 @@ next_role raft::become_candidate(next_role next) {
   return campaigning()->start();
 }
 
-// A link has shown that newer members are committed than this log has. So the peer would count the wrong voters.
+// Another node has reported a committed configuration that this log lacks. So the peer would count the wrong voters.
 void raft::handle_always(const linked_members& linked) {
   peer_.history.hear(linked);
   if ((is_leader() || is_candidate()) && peer_.history.is_behind()) {
@@ -252,7 +253,8 @@ std::string_view raft::grant_vote(const request_vote& request) {
 
 // Returns why a request for a vote or pre-vote is refused, whatever its term and log. Empty: those two decide.
 std::string_view raft::why_candidate_is_ignored(const request_vote& request) const {
-  // 1. The candidate is no voter. Once members have changed, any member may be one: its log may be ahead (thesis 4.1).
+  // 1. The candidate is no voter. After any change of members, a learner may ask, too (thesis 4.1).
+  // Its log may hold its promotion, which this log still lacks.
   const auto from = request.about.from;
   const bool may_be_voter = peer_.history.committed().version > 0 || peer_.members().is_voter(from);
   if (!peer_.history.hears(from) || !may_be_voter)
@@ -305,7 +307,7 @@ void raft::reply_to_candidate(const request_vote& request, std::string_view why_
 }
 
 // The term in a pre-vote's reply counts, too. For example, node 1 has the newest log, but is in term 1.
-// The others are in term 3, and refuse its pre-vote for term 2. Without a leader, only their replies tell it the term.
+// The others are in term 3, and refuse its pre-vote for term 2. Without a leader, only their replies carry that term.
 void raft::handle(const vote_reply& reply) {
   bool adopts_term = has_higher_term(reply.about);
   if (TROUPE_MUTANT(ignores_pre_vote_term) && reply.pre_vote)

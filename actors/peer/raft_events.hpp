@@ -14,7 +14,7 @@ namespace troupe {
 namespace raft_event {
 
 struct begin {};
-/// From here on the peer ignores all events, and sends nothing.
+/// From here on the peer sends nothing, and refuses commands and reads.
 struct stop {};
 /// Time has passed. If `due`, when the timer was to fire, is long ago, the process was paused.
 struct tick {

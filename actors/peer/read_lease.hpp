@@ -51,7 +51,8 @@ private:
   instant until_ = instant::min();
 };
 
-/// A follower's promise to grant no vote or pre-vote, and not to stand. It outlasts leaders, terms and roles.
+/// A follower's promise to grant no vote or pre-vote, and not to stand, except in a transfer.
+/// It outlasts leaders, terms and roles.
 class lease_promise {
 public:
   /// Promises `length` from `now`, but no more than the longest lease. Returns what it has promised.
