@@ -1,6 +1,6 @@
 /// \file
 /// L10: a store serves during faults, at each node that has long been in touch with a working majority of its groups.
-/// docs/internals/invariants.md lists the exemptions.
+/// README.md lists the exemptions.
 #pragma once
 
 #include "stage/cluster/client_surroundings.hpp"
