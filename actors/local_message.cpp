@@ -1,4 +1,7 @@
-#include "troupe/local_message.hpp"
+// Part of the seam: what troupe/local_message.hpp needs of the library.
+#include "troupe/compat.hpp"
+
+#ifndef TROUPE_CAF_1
 
 #include <caf/detail/pretty_type_name.hpp>
 
@@ -120,3 +123,5 @@ std::string handler_name(const caf::uniform_type_info_map& types, const std::typ
 }
 
 } // namespace troupe::local_messages
+
+#endif

@@ -39,6 +39,8 @@ file(GLOB library_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/troupe
 list(TRANSFORM stage_headers PREPEND ${PROJECT_SOURCE_DIR}/include/troupe/)
 list(REMOVE_ITEM library_headers ${stage_headers})
 install(FILES ${library_headers} DESTINATION ${headers} COMPONENT library)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/troupe/seam DESTINATION ${headers} COMPONENT library
+        FILES_MATCHING PATTERN "*.hpp")
 install(FILES ${stage_headers} DESTINATION ${headers} COMPONENT stage)
 
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/troupe-config.cmake.in
@@ -54,6 +56,12 @@ install(FILES ${PROJECT_BINARY_DIR}/package/troupe-config.cmake
 
 # Found from where the file lies, so that an installed tree can be moved.
 file(RELATIVE_PATH to_prefix ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
+if(CAF_SERIES STREQUAL 1.1) # The system's own folders may have CAF 0.17.
+  find_library(caf_core caf_core HINTS ${CAF_INCLUDE_DIR}/.. PATH_SUFFIXES ${CMAKE_INSTALL_LIBDIR} lib NO_CACHE)
+  cmake_path(GET caf_core PARENT_PATH caf_folder)
+  set(caf_cflags " -I${CAF_INCLUDE_DIR}")
+  set(caf_libs " -L${caf_folder}")
+endif()
 set(module_of_library troupe)
 set(module_of_stage troupe-stage)
 foreach(component library stage)

@@ -169,5 +169,7 @@ struct view_released {};
 struct held_due {};
 /// The applier looks again whether its service is busy.
 struct service_look_due {};
+/// The applier has lost a message to its service, and has waited in vain for the end of that service.
+struct lost_message_due {};
 
 } // namespace troupe

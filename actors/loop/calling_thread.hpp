@@ -2,7 +2,7 @@
 /// Lets a program's thread call the library, and leaves nothing of CAF behind on that thread.
 #pragma once
 
-#include <caf/all.hpp>
+#include "actors/seam/seam.hpp"
 
 namespace troupe {
 
@@ -15,7 +15,7 @@ public:
   logger_guard() = default;
   ~logger_guard() {
     if (caf::logger::current_logger() != before_)
-      caf::logger::set_current_actor_system(nullptr);
+      seam::forget_logger();
     else if (before_ != nullptr)
       clear_at_thread_end();
   }
@@ -28,7 +28,7 @@ private:
   /// again. Thread-local objects end in the reverse order, so this one clears the pointer before that.
   static void clear_at_thread_end() {
     struct clearer {
-      ~clearer() { caf::logger::set_current_actor_system(nullptr); }
+      ~clearer() { seam::forget_logger(); }
     };
     thread_local const clearer at_end;
   }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/log_scope.hpp"
+#include "actors/seam/seam.hpp"
 
 #include <caf/all.hpp>
 
@@ -16,7 +17,7 @@ class with_log_label final : public Actor {
 public:
   using Actor::Actor;
 
-  caf::resumable::resume_result resume(caf::execution_unit* unit, std::size_t most_messages) override {
+  caf::resumable::resume_result resume(seam::context* unit, std::size_t most_messages) override {
     const log_scope scope{label_};
     return Actor::resume(unit, most_messages);
   }

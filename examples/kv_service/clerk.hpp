@@ -1,7 +1,7 @@
-// What clients need: the request, and the clerk that numbers requests and chooses a server. It is plain CAF.
+// What clients need: the request, and the clerk that numbers requests and chooses a server.
 #pragma once
 
-#include <caf/all.hpp>
+#include <troupe/compat.hpp>
 
 #include <chrono>
 #include <cstddef>
@@ -23,7 +23,7 @@ struct request {
 };
 
 auto inspect(auto& f, request& x) {
-  return f(x.what, x.key, x.value, x.clerk, x.number);
+  return troupe::compat::fields(f, x, x.what, x.key, x.value, x.clerk, x.number);
 }
 
 /// Has one request under way at a time. Its owner sends that request until a server replies without an error.
@@ -53,5 +53,5 @@ private:
 } // namespace kv
 
 CAF_BEGIN_TYPE_ID_BLOCK(kv_types, first_custom_type_id)
-CAF_ADD_TYPE_ID(kv_types, (::kv::request))
+CAF_ADD_TYPE_ID(kv_types, (kv::request))
 CAF_END_TYPE_ID_BLOCK(kv_types)

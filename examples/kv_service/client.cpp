@@ -32,8 +32,9 @@ int main(int argc, char** argv) {
   if (ports.empty())
     return std::cerr << "usage: kv_client PORT...\n", 2;
   caf::actor_system_config settings;
-  settings.add_message_types<caf::id_block::kv_types>().load<caf::io::middleman>();
-  caf::actor_system system{settings.set("scheduler.policy", caf::atom("sharing"))};
+  troupe::compat::add_types<caf::id_block::kv_types>(settings);
+  troupe::compat::load<caf::io::middleman>(settings);
+  caf::actor_system system{troupe::compat::set_policy(settings, "sharing")};
   const caf::scoped_actor self{system};
   std::random_device dice;
   kv::clerk clerk{std::uint64_t{dice()} << 31 | dice()};
@@ -49,8 +50,10 @@ int main(int argc, char** argv) {
     const auto until = std::chrono::steady_clock::now() + std::chrono::minutes{1};
     caf::expected<std::string> reply{""};
     while (!(reply = attempt(self, ports[clerk.server(request.what, ports.size())], request))) {
-      if (std::chrono::steady_clock::now() > until)
-        return std::cerr << "no server replied, and a write may yet run: " << system.render(reply.error()) << '\n', 1;
+      if (std::chrono::steady_clock::now() > until) {
+        const auto why = troupe::compat::render(system, reply.error());
+        return std::cerr << "no server replied, and a write may yet run: " << why << '\n', 1;
+      }
       clerk.note_failure(request.what);
       std::this_thread::sleep_for(kv::clerk::pause);
     }

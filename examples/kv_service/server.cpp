@@ -17,8 +17,9 @@ int main(int argc, char** argv) try {
     config.ticket = ticket;
 
   caf::actor_system_config settings;
-  settings.add_message_types<caf::id_block::kv_types>().load<caf::io::middleman>();
-  caf::actor_system system{settings.set("scheduler.policy", caf::atom("sharing"))};
+  troupe::compat::add_types<caf::id_block::kv_types>(settings);
+  troupe::compat::load<caf::io::middleman>(settings);
+  caf::actor_system system{troupe::compat::set_policy(settings, "sharing")};
   kv::service_handle service;
   auto raft = troupe::make(system, config, [&](caf::actor_system&, troupe::peer_id, const troupe::peer_handle& peer) {
     return service = system.spawn<kv::service>(peer, kv::options{});
@@ -26,7 +27,7 @@ int main(int argc, char** argv) try {
   const auto port = static_cast<std::uint16_t>(std::atoi(argv[3]));
   if (const auto open = system.middleman().publish(caf::actor_cast<caf::actor>(service), port, "127.0.0.1", true);
       !open)
-    throw std::runtime_error{"cannot listen for clients: " + system.render(open.error())};
+    throw std::runtime_error{"cannot listen for clients: " + troupe::compat::render(system, open.error())};
 
   for (std::string line; std::getline(std::cin, line);) {
     if (line.starts_with("replace ")) {

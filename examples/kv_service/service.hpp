@@ -21,22 +21,20 @@ struct options {
 };
 
 troupe::shared_bytes encode(auto&... values) {
-  std::vector<char> bytes;
-  if (caf::binary_serializer{nullptr, bytes}(values...))
-    throw std::runtime_error{"a value cannot be encoded"};
-  return troupe::shared_bytes{std::string{bytes.begin(), bytes.end()}};
+  return troupe::shared_bytes{troupe::compat::to_bytes(values...)};
 }
 
 void decode(std::string_view bytes, auto&... values) {
-  if (caf::binary_deserializer{nullptr, bytes.data(), bytes.size()}(values...))
+  if (!troupe::compat::from_bytes(bytes, values...))
     throw std::runtime_error{"the log or the snapshot is another program's"};
 }
 
-using service_handle =
-    troupe::service_actor::extend_with<troupe::leadership_actor>::extend<caf::replies_to<request>::with<std::string>>;
+using service_handle = troupe::service_actor::extend_with<troupe::leadership_actor>::extend<
+    troupe::replies_to<request>::with<std::string>>;
 
 /// Your own service needs only one form. This one also takes batches, if the peer gets it by this handle.
-using batch_handle = service_handle::extend<caf::reacts_to<troupe::applied_commands>, caf::reacts_to<caf::flush_atom>>;
+using batch_handle =
+    service_handle::extend<troupe::reacts_to<troupe::applied_commands>, troupe::reacts_to<caf::flush_atom>>;
 
 class service : public batch_handle::base {
 public:

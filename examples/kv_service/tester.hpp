@@ -50,6 +50,7 @@ inline std::uint64_t chosen_seed() {
 
 /// With `KV_BATCHES` in the environment, the services take and start their commands in batches.
 inline troupe::scripted_cluster make_cluster(unsigned servers, options chosen) {
+  troupe::compat::add_types<caf::id_block::kv_types>();
   chosen.starts_batches = std::getenv("KV_BATCHES") != nullptr;
   const auto spawn = [chosen](caf::actor_system& system, troupe::peer_id, const troupe::peer_handle& peer) {
     return system.spawn<service>(peer, chosen);

@@ -1,9 +1,8 @@
 // An operator's commands. They fit any troupe::node. See docs/develop/operate.md.
 #pragma once
 
+#include <troupe/compat.hpp>
 #include <troupe/node.hpp>
-
-#include <caf/all.hpp>
 
 #include <array>
 #include <map>
@@ -11,7 +10,8 @@
 #include <string>
 
 /// Takes a verb, its argument and an address. Replies whether the command has succeeded, and with a text.
-using admin_actor = caf::typed_actor<caf::replies_to<std::string, std::string, std::string>::with<bool, std::string>>;
+using admin_actor =
+    caf::typed_actor<troupe::replies_to<std::string, std::string, std::string>::with<bool, std::string>>;
 
 inline std::string list_members(const troupe::peer_state& state) {
   constexpr std::array roles{"invited", "catching-up", "learner", "voter", "leaving"};

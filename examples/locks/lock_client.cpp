@@ -1,4 +1,4 @@
-// A client of the lock service, in plain CAF. See README.md.
+// A client of the lock service. See README.md.
 #include "protocol.hpp"
 
 #include <iostream>
@@ -25,7 +25,7 @@ public:
         self_->request(server_, 2s, request).receive(then, [&](const caf::error& error) { failure = error; });
       if (!failure)
         return;
-      if (failure.category() == lock_is_held) {
+      if (troupe::compat::category_of(failure) == lock_is_held) {
         std::cout << "held by " << failure.context().get_as<std::string>(0) << std::endl;
         return;
       }
@@ -33,7 +33,7 @@ public:
       next_ = (next_ + 1) % servers_.size();
       std::this_thread::sleep_for(50ms);
     }
-    std::cout << "failed: " << system_.render(failure) << std::endl;
+    std::cout << "failed: " << troupe::compat::render(system_, failure) << std::endl;
   }
 
 private:

@@ -43,7 +43,7 @@ std::uint16_t parse_port(const char* word) {
 void publish(const auto& actor, const char* host, const char* port) {
   auto& system = actor.home_system();
   if (const auto bound = system.middleman().publish(actor, parse_port(port), host, true); !bound)
-    throw std::runtime_error{system.render(bound.error())};
+    throw std::runtime_error{troupe::compat::render(system, bound.error())};
 }
 
 /// Sends an operator's command to the server on this machine.
@@ -53,12 +53,13 @@ int ask(const char* port, words command) {
   caf::actor_system system{settings};
   const auto admin = system.middleman().remote_actor<admin_actor>("127.0.0.1", parse_port(port));
   if (!admin)
-    throw std::runtime_error{system.render(admin.error())};
+    throw std::runtime_error{troupe::compat::render(system, admin.error())};
   std::pair<bool, std::string> reply;
   const caf::scoped_actor self{system};
   self->request(*admin, std::chrono::minutes{1}, command[0], command[1], command[2])
-      .receive([&](bool is_done, const std::string& text) { reply = std::pair(is_done, text); },
-               [&](const caf::error& error) { reply.second = "outcome unknown: " + system.render(error); });
+      .receive(
+          [&](bool is_done, const std::string& text) { reply = std::pair(is_done, text); },
+          [&](const caf::error& error) { reply.second = "outcome unknown: " + troupe::compat::render(system, error); });
   std::fprintf(reply.first ? stdout : stderr, "%s\n", reply.second.c_str());
   return reply.first ? 0 : 1;
 }
@@ -104,6 +105,7 @@ int main(int argc, char** argv) try {
     config.http = troupe::serve_http(address);
 
   lock_settings settings;
+  troupe::compat::add_types<caf::id_block::locks_2>(settings);
   caf::actor_system system{settings};
   troupe::replicated<locks> replica{system, config};
   const lock_actor service = replica.actor();

@@ -25,7 +25,7 @@ struct locks_1 {
   caf::expected<std::uint64_t> handle(const acquire& m, context& with) {
     const auto [found, is_new] = held.try_emplace(m.name, lock{m.owner, last_token + 1});
     if (found->second.owner != m.owner)
-      return caf::error{1, lock_is_held, caf::make_message(found->second.owner)};
+      return troupe::compat::make_error(1, lock_is_held, found->second.owner);
     last_token += is_new ? 1 : 0;
     with.set_timer(m.name, std::chrono::milliseconds{m.lease_ms}, expire{m.name});
     return found->second.token;

@@ -10,9 +10,11 @@ struct holder_exited {
   std::uint64_t leases = 0;
 };
 auto inspect(auto& f, holder_exited& x) {
-  return f(x.name, x.owner, x.leases);
+  return troupe::compat::fields(f, x, x.name, x.owner, x.leases);
 }
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(holder_exited)
+CAF_BEGIN_TYPE_ID_BLOCK(locks_2, id_block::locks::end)
+CAF_ADD_TYPE_ID(locks_2, (holder_exited))
+CAF_END_TYPE_ID_BLOCK(locks_2)
 
 struct locks_2 {
   struct lock {
@@ -37,7 +39,7 @@ struct locks_2 {
 
   caf::expected<std::uint64_t> handle(const acquire& m, context& with) {
     if (const auto found = held.find(m.name); found != held.end() && found->second.owner != m.owner)
-      return caf::error{1, lock_is_held, caf::make_message(found->second.owner)};
+      return troupe::compat::make_error(1, lock_is_held, found->second.owner);
     const std::chrono::milliseconds lease{m.lease_ms};
     if (auto refused = with.monitor(m.name, lease))
       return refused;

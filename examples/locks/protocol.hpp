@@ -1,11 +1,12 @@
-// What the lock service and its clients share. It is plain CAF.
+// What the lock service and its clients share.
 #pragma once
 
-#include <caf/all.hpp>
 #include <caf/io/middleman.hpp>
+#include <troupe/compat.hpp>
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 /// Takes a lock, or renews the owner's lease. The reply is the fencing token, which rises with each new holder.
 struct acquire {
@@ -32,36 +33,36 @@ struct lease_ended {
 };
 
 auto inspect(auto& f, acquire& x) {
-  return f(x.name, x.owner, x.lease_ms);
+  return troupe::compat::fields(f, x, x.name, x.owner, x.lease_ms);
 }
 auto inspect(auto& f, release& x) {
-  return f(x.name, x.token);
+  return troupe::compat::fields(f, x, x.name, x.token);
 }
 auto inspect(auto& f, holder& x) {
-  return f(x.name);
+  return troupe::compat::fields(f, x, x.name);
 }
 auto inspect(auto& f, lease_ended& x) {
-  return f(x.name, x.owner);
+  return troupe::compat::fields(f, x, x.name, x.owner);
 }
 
 CAF_BEGIN_TYPE_ID_BLOCK(locks, first_custom_type_id)
-CAF_ADD_TYPE_ID(locks, (::acquire))
-CAF_ADD_TYPE_ID(locks, (::release))
-CAF_ADD_TYPE_ID(locks, (::holder))
-CAF_ADD_TYPE_ID(locks, (::lease_ended))
+CAF_ADD_TYPE_ID(locks, (acquire))
+CAF_ADD_TYPE_ID(locks, (release))
+CAF_ADD_TYPE_ID(locks, (holder))
+CAF_ADD_TYPE_ID(locks, (lease_ended))
 CAF_END_TYPE_ID_BLOCK(locks)
 
-using lock_actor = caf::typed_actor<caf::replies_to<acquire>::with<std::uint64_t>, caf::reacts_to<release>,
-                                    caf::replies_to<holder>::with<std::string>>;
+using lock_actor = caf::typed_actor<troupe::replies_to<acquire>::with<std::uint64_t>, troupe::reacts_to<release>,
+                                    troupe::replies_to<holder>::with<std::string>>;
 
 /// The category of the error "another owner holds it". Its context is that owner.
-inline constexpr caf::atom_value lock_is_held = caf::atom("held");
+inline constexpr std::string_view lock_is_held = "held";
 
 struct lock_settings : caf::actor_system_config {
   lock_settings() {
-    add_message_types<caf::id_block::locks>();
-    load<caf::io::middleman>();
-    set("scheduler.policy", caf::atom("sharing"));
-    set("scheduler.max-throughput", 200U);
+    troupe::compat::add_types<caf::id_block::locks>(*this);
+    troupe::compat::load<caf::io::middleman>(*this);
+    troupe::compat::set_policy(*this, "sharing");
+    troupe::compat::set(*this, "scheduler.max-throughput", 200);
   }
 };

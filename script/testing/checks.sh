@@ -5,7 +5,7 @@
 
 # The suites by their labels. Whatever has none of these labels runs with the suites in virtual time.
 with_server='clients|process|programs|hosts|redis|migration|modes|security|health|http|browser|native_client|sharded'
-with_sockets="$with_server|loop|links|embedding|lifetimes|library|examples|packaging|manual"
+with_sockets="$with_server|loop|links|embedding|lifetimes|library|examples|packaging|manual|caf_1"
 only_deeper='installed|released|full'
 of_raft=(cores peer persistence stories scripted links embedding) # These also build without app/.
 
@@ -15,13 +15,36 @@ side_by_side=$((4 * cores > 16 ? 16 : 4 * cores)) # Tests of real nodes mostly w
 virtual_time() { run release "$cores" -LE "^($with_sockets|$only_deeper)\$"; }
 real_processes() { run release "$side_by_side" -L "^($with_sockets)\$"; }
 
+# With CAF_ROOT, it uses that CAF, a build folder of its own, and every suite that needs no app/.
 raft_suites() {
-  local labels
-  labels="^($(IFS='|'; echo "${of_raft[*]}"))\$"
+  local labels preset=release chosen=("${of_raft[@]}")
   phase "setup for Raft" setup --raft-test || return
-  phase "build for Raft" build release -DTROUPE_PROGRAM=OFF -DTROUPE_TESTS=raft "${of_raft[@]/#/suite_}" || return
-  phase "Raft in virtual time" run release "$cores" -L "$labels" -LE "^($with_sockets)\$"
-  phase "Raft on real sockets" run release "$side_by_side" -L "$labels" -L "^($with_sockets)\$"
+  if [ -n "${CAF_ROOT-}" ]; then
+    preset=caf-root
+    chosen+=(loop shards library)
+    phase "configuration for CAF_ROOT" configure_caf_root || return
+    if grep -q ' suite_caf_1:' build/caf-root/build.ninja; then
+      chosen+=(caf_1)
+      phase "build of examples with CAF 0.17" build_examples_to_mix || return
+    fi
+  fi
+  labels="^($(IFS='|'; echo "${chosen[*]}"))\$"
+  phase "build for Raft" build $preset -DTROUPE_PROGRAM=OFF -DTROUPE_TESTS=raft "${chosen[@]/#/suite_}" || return
+  phase "Raft in virtual time" run $preset "$cores" -L "$labels" -LE "^($with_sockets)\$"
+  phase "Raft on real sockets" run $preset "$side_by_side" -L "$labels" -L "^($with_sockets)\$"
+}
+
+# CMake would keep an earlier CAF, or take the system's if CAF_ROOT has none.
+configure_caf_root() {
+  [ -f "$CAF_ROOT/include/caf/all.hpp" ] || fail "CAF_ROOT, because there is no $CAF_ROOT/include/caf/all.hpp" || return
+  CAF_ROOT=$(realpath "$CAF_ROOT")
+  cmake --preset caf-root -U 'CAF_*' >/dev/null || fail "the configuration"
+}
+
+build_examples_to_mix() {
+  local programs=(kv_server kv_client)
+  ! grep -q ' lock_server:' build/caf-root/build.ninja || programs+=(lock_server lock_client)
+  CAF_ROOT='' build release -DTROUPE_PROGRAM=OFF -DTROUPE_TESTS=raft "${programs[@]}"
 }
 
 # build_suites [REGEX]: builds what the matching suites need (tests/suites.cmake), or else everything.

@@ -92,8 +92,8 @@ auto inspect(auto& f, put& x) {
 
 } // namespace
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(shared_load)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(::put)
+TROUPE_NUMBERED_MESSAGE(shared_load, 300)
+TROUPE_NUMBERED_MESSAGE(::put, 301)
 
 namespace {
 
@@ -156,7 +156,7 @@ private:
               if (reply.refused)
                 run_->fail(in_words(*reply.refused));
             },
-            [this](const caf::error& error) { run_->fail(system().render(error)); });
+            [this](const caf::error& error) { run_->fail(troupe::compat::render(system(), error)); });
   }
 
   void apply(troupe::log_index index, std::string_view command) {
@@ -212,7 +212,7 @@ void keep_calling(caf::event_based_actor* self, const troupe::replicated<counter
             if (run->count_applied())
               keep_calling(self, to, run);
           },
-          [=](const caf::error& error) { run->fail(self->system().render(error)); });
+          [=](const caf::error& error) { run->fail(troupe::compat::render(self->system(), error)); });
 }
 
 void serve_by_replicated(caf::actor_system& system, const troupe::node_config& config) {
@@ -234,7 +234,7 @@ int main(int argc, char** argv) try {
     return 2;
   }
   caf::actor_system_config settings;
-  settings.set("scheduler.policy", caf::atom("sharing")).set("scheduler.max-throughput", 200U);
+  troupe::compat::set(troupe::compat::set_policy(settings, "sharing"), "scheduler.max-throughput", 200);
   caf::actor_system system{settings};
   const auto config = bench::config_of(argv + 2);
   if (way == "make")

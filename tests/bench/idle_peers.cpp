@@ -38,7 +38,7 @@ double processor_seconds() {
 
 double idle_percent(const char* policy) {
   caf::actor_system_config config;
-  config.set("scheduler.policy", caf::atom_from_string({policy, std::strlen(policy)}));
+  compat::set_policy(config, policy);
   caf::actor_system system{config};
   const std::vector<peer_id> ids{peer_id{1}, peer_id{2}, peer_id{3}};
   std::vector<service_actor> services;

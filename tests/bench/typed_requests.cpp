@@ -18,7 +18,7 @@ auto inspect(auto& f, add& x) {
 
 } // namespace
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(add)
+TROUPE_NUMBERED_MESSAGE(add, 300)
 
 namespace {
 
@@ -115,7 +115,7 @@ int main(int argc, char** argv) {
   config.options.times.election_timeout_min = std::chrono::seconds{5}; // Valgrind is slow.
   config.options.times.election_timeout_max = std::chrono::seconds{6};
   caf::actor_system_config settings;
-  caf::actor_system system{settings.set("scheduler.policy", caf::atom("sharing"))};
+  caf::actor_system system{troupe::compat::set_policy(settings, "sharing")};
   rounds load{std::stol(argv[2]), std::stol(argv[3])};
   const auto run = std::string_view{argv[1]} == "typed" ? by_requests : by_submit;
   return run(system, config, load) ? 0 : 1;

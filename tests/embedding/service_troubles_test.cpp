@@ -1,4 +1,5 @@
 // A service's errors end only the service, and a damaged snapshot of it keeps no member out.
+#include "actors/seam/seam.hpp"
 #include "tests/embedding/durable_hosts.hpp"
 
 #include <filesystem>
@@ -78,8 +79,8 @@ TEST_CASE_FIXTURE(hosts<1>, "Make: an error that a service passes on is not take
     return peers[peer_id{1}] = owners[0]->handle();
   };
   log_index last;
-  for (const auto& why : {caf::make_error(caf::sec::unexpected_message, "at a worker"),
-                          caf::make_error(caf::exit_reason::unhandled_exception)}) {
+  for (const auto& why :
+       {caf::make_error(caf::sec::unexpected_message, "at a worker"), caf::make_error(seam::failure_reason)}) {
     const auto peer = reply_with(why);
     submit_to_leader("a");
     last = submit_to_leader("b");
@@ -90,6 +91,61 @@ TEST_CASE_FIXTURE(hosts<1>, "Make: an error that a service passes on is not take
   REQUIRE(eventually([&] { return state(owners[0]->handle()).log_start == last; }));
   reply_with(caf::make_error(caf::sec::unexpected_response, "of a worker"));
   CHECK(reported_end(patience).c_str() == doctest::Contains("refused the snapshot"));
+}
+
+TEST_CASE_FIXTURE(hosts<1>, "Make: an exception is fatal, and the same error as a reply is not") {
+  for (const bool throws : {false, true}) {
+    owners[0].reset();
+    configs[0].data_directory += "+";
+    const auto peer = open(0, system.spawn([throws]() -> service_actor::behavior_type {
+      return {[throws](const applied_command&) -> caf::result<void> {
+                if (throws)
+                  throw std::runtime_error{"on purpose"};
+                return caf::make_error(caf::sec::runtime_error, "unhandled exception of type int: at a worker");
+              },
+              [](const installed_snapshot&) {}};
+    }));
+    const auto index = submit_to_leader("a");
+    if (throws) {
+      CHECK(reported_end(patience).c_str() == doctest::Contains("has thrown an exception"));
+    } else {
+      CHECK(eventually([&] { return state(peer).applied == index; }));
+      CHECK(reported_end({}).empty());
+    }
+  }
+}
+
+TEST_CASE_FIXTURE(hosts<1>, "Make: a service that ends while it owes the reply to a batch only stops its peer") {
+  const auto service = system.spawn([to = caf::actor{inboxes[0]}](caf::event_based_actor* self) -> caf::behavior {
+    return {[self, to](const applied_commands&) {
+      auto promise = self->make_response_promise();
+      self->request(to, caf::infinite, 1).then([promise]() mutable { promise.deliver(caf::unit); });
+      return promise;
+    }};
+  });
+  owners[0] = make(system, configs[0], caf::actor_cast<batch_service_actor>(service));
+  const auto peer = peers[peer_id{1}] = owners[0]->handle();
+  submit_to_leader("a");
+  caf::response_promise unanswered;
+  inboxes[0]->receive([&](int) { return unanswered = inboxes[0]->make_response_promise(); });
+  caf::anon_send_exit(service, caf::exit_reason::user_shutdown);
+  await_end(peer);
+  CHECK(reported_end({}).empty());
+}
+
+TEST_CASE_FIXTURE(hosts<1>, "Make: a dropped promise ends no actor, and its command does not count as handled") {
+  configs[0].options.client_deadline = std::chrono::seconds{1};
+  const auto service = system.spawn([](caf::event_based_actor* self) -> caf::behavior {
+    return {[self](const applied_command&) { return self->make_response_promise(); }};
+  });
+  const auto peer = open(0, caf::actor_cast<service_actor>(service));
+  const auto index = submit_to_leader("a");
+  REQUIRE(eventually([&] { return state(peer).commit == index; }));
+  CHECK(barrier(peer).refused == refusal::not_ready);
+  CHECK(state(peer).applied < index);
+  CHECK(reported_end({}).empty());
+  caf::anon_send_exit(service, caf::exit_reason::user_shutdown);
+  await_end(peer);
 }
 
 TEST_CASE_FIXTURE(hosts_with_snapshots, "Make: a leader whose snapshot is damaged hands over for a new member") {

@@ -21,10 +21,10 @@
 #include <fstream>
 #include <mutex>
 
-TROUPE_LOCAL_MESSAGE(library::hold)
-TROUPE_LOCAL_MESSAGE(library::is_held)
-TROUPE_LOCAL_MESSAGE(library::lease_over)
-TROUPE_LOCAL_MESSAGE(library::lease_taken)
+TROUPE_NUMBERED_MESSAGE(troupe::library::hold, 301)
+TROUPE_NUMBERED_MESSAGE(troupe::library::is_held, 302)
+TROUPE_NUMBERED_MESSAGE(troupe::library::lease_over, 303)
+TROUPE_NUMBERED_MESSAGE(troupe::library::lease_taken, 304)
 
 namespace troupe::library {
 

@@ -1,9 +1,7 @@
 // Values as the bytes that logs and snapshots hold.
+#include "tests/support/caf_versions.hpp"
 #include "troupe/replicated_machine.hpp"
 
-#include <caf/optional.hpp>
-#include <caf/sec.hpp>
-#include <caf/variant.hpp>
 #include <doctest/doctest.h>
 
 #include <deque>
@@ -11,6 +9,9 @@
 #include <map>
 #include <unordered_map>
 #include <unordered_set>
+
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wunused-result" // CAF 1.1 wants the error of each `f(...)` used.
 
 namespace troupe::library::inspection_test {
 
@@ -26,7 +27,11 @@ struct point {
 };
 template <class Inspector>
 typename Inspector::result_type inspect(Inspector& f, point& p) {
+#ifdef TROUPE_CAF_1
+  return f(p.x, p.name);
+#else
   return f(caf::meta::type_name("point"), p.x, p.name);
+#endif
 }
 
 struct grown_point : point {
@@ -34,7 +39,7 @@ struct grown_point : point {
   bool is_loaded = false;
 };
 auto inspect(auto& f, grown_point& p) {
-  return f(p.x, p.name, p.z, caf::meta::load_callback([&] {
+  return f(p.x, p.name, p.z, load_callback([&] {
              p.is_loaded = true;
              return p.x < 0 ? caf::make_error(caf::sec::invalid_argument) : caf::error{};
            }));
@@ -84,13 +89,16 @@ TEST_CASE("The elements of a hashed container are sorted by their unsigned bytes
 
 TEST_CASE("Every kind of value comes back as it was") {
   CHECK(survives(std::map<std::string, std::vector<point>>{{"a", {{1, "b"}, {-1, ""}}}, {"", {}}}));
-  CHECK(survives(std::tuple{-0.5, std::numeric_limits<std::int64_t>::min(), caf::atom("x"), std::array{1, 2}}));
+  CHECK(survives(std::tuple{-0.5, std::numeric_limits<std::int64_t>::min(), std::array{1, 2}}));
   CHECK(survives(std::pair{caf::timestamp{caf::timespan{-5}}, std::chrono::minutes{3}}));
   CHECK(survives(std::vector<bool>{true, false, true}));
   CHECK(survives(std::set<colour>{colour::green}));
   CHECK(survives(std::variant<std::monostate, point>{point{3, "c"}}));
+#ifndef TROUPE_CAF_1
+  CHECK(survives(caf::atom("x")));
   CHECK(survives(std::vector<caf::optional<int>>{1, caf::none}));
   CHECK(survives(caf::variant<int, std::string>{"v"s}));
+#endif
 }
 
 TEST_CASE("Equal hash tables have equal bytes, whatever their history") {
@@ -135,7 +143,7 @@ record<How> reloaded(How) {
 }
 
 auto after_load(auto act) {
-  return caf::meta::load_callback([act] { return act(), caf::error{}; });
+  return load_callback([act] { return act(), caf::error{}; });
 }
 
 struct as_text {
@@ -233,3 +241,5 @@ TEST_CASE("A message's layout never changes, and ignores only what its bytes ign
 }
 
 } // namespace troupe::library::inspection_test
+
+#pragma GCC diagnostic pop

@@ -35,7 +35,7 @@ struct till {
       throw std::range_error{"a negative amount"};
     else
       return caf::make_error(caf::sec::invalid_argument);
-    return caf::unit;
+    return {};
   }
   [[nodiscard]] std::int64_t handle(show_till) const { return sum; }
   friend auto inspect(auto& f, till& x) {

@@ -1,6 +1,7 @@
 // What was saved comes back, or the start is refused.
 #include "actors/logging.hpp"
 #include "tests/library/nodes.hpp"
+#include "tests/support/caf_versions.hpp"
 #include "troupe/durable_peer.hpp"
 #include "troupe/replicated.hpp"
 #include "troupe/shards.hpp"
@@ -24,7 +25,7 @@ struct place {
     if constexpr (How == passed::temporary)
       return f(x.path.string());
     else if constexpr (How == passed::kept)
-      return f(text, caf::meta::load_callback([&] { return x.path = text, caf::error{}; }));
+      return f(text, load_callback([&] { return x.path = text, caf::error{}; }));
     else
       return f(text);
   }
@@ -34,7 +35,7 @@ using lossy_place = place<passed::temporary>;
 
 } // namespace troupe::library::saved_test
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::library::saved_test::lossy_place)
+TROUPE_NUMBERED_MESSAGE(troupe::library::saved_test::lossy_place, 319)
 
 namespace troupe::library::saved_test {
 
@@ -136,7 +137,7 @@ struct mover {
 TEST_CASE("A command that would lose a field is refused at its submission, and has not run") {
   one_host host;
   replicated<mover<passed::temporary>> replica{host.system, host.own};
-  auto call = caf::make_function_view(replica.actor(), caf::duration{patience});
+  auto call = caf::make_function_view(replica.actor());
   const auto refused = call(lossy_place{"/srv"});
   REQUIRE_FALSE(refused);
   CHECK_FALSE(may_have_run(refused.error()));
@@ -184,7 +185,7 @@ struct finder {
 TEST_CASE("A read, a reply and an effect that would lose a field are errors") {
   one_host host;
   replicated<finder> replica{host.system, host.own};
-  auto call = caf::make_function_view(replica.actor(), caf::duration{patience});
+  auto call = caf::make_function_view(replica.actor());
   const auto words_of = [](const auto& result) -> doctest::String {
     return result ? "it has succeeded" : to_string(result.error()).c_str();
   };

@@ -1,9 +1,17 @@
 // Local messages behave as CAF's own: in a mailbox, in a shared `caf::message`, and in a typed handle.
-#include "troupe/local_message.hpp"
+#include "tests/support/caf_versions.hpp"
 
 #include <doctest/doctest.h>
 
 #include <memory>
+
+#ifdef TROUPE_CAF_1
+
+TEST_CASE("A local message has a mailbox element of Troupe's own") {
+  SKIP_WITH_CAF_1("CAF 1.1 stores each message in the same way")
+}
+
+#else
 
 namespace troupe {
 struct local_parcel {
@@ -59,3 +67,5 @@ TEST_CASE("A handler of a local message has the name that CAF would give it") {
 }
 
 } // namespace troupe
+
+#endif

@@ -1,7 +1,8 @@
 """Starts the clusters that tests/released/8919122e/faults.tar.gz holds."""
 import fcntl
 
-from servers import PORT_LOCKS, PROGRAM, Server, free_port
+from ports import PORT_LOCKS
+from servers import PROGRAM, Server, free_port
 
 FLAGS = "--election-timeout", "1500ms..3000ms", "--client-deadline", "120s", "--segment-size", "1MiB"
 

@@ -1,9 +1,7 @@
 """Real processes for the tests of this folder."""
 import contextlib
-import fcntl
 import os
 import pathlib
-import random
 import select
 import socket
 import subprocess
@@ -16,31 +14,16 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from ports import free_port
+
 PROGRAM = os.path.abspath(os.environ.get("TROUPE_BIN") or os.environ["TROUPE_PROGRAM"])
 PROGRAMS = pathlib.Path(os.environ["TROUPE_PROGRAM"]).resolve().parent
 SOURCE = os.environ.get("TROUPE_SOURCE", "redis-server")
 PATIENCE = 180
 NEWEST_LEVEL = 6
-PORT_LOCKS = os.open(f"/tmp/troupe-test-ports-{os.getuid()}", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
-own_ports = set()
 # redis-py 6 removes these codes from its errors' texts, where the tests look for them.
 for error_code in "ASK", "TRYAGAIN", "MOVED", "CLUSTERDOWN", "CROSSSLOT", "MASTERDOWN":
     redis.connection.DefaultParser.EXCEPTION_CLASSES.pop(error_code, None)
-
-
-def free_port():
-    """Reserves a port as tests/support/free_ports.hpp does."""
-    while True:
-        port = random.SystemRandom().randint(7300, 9800)
-        try:
-            fcntl.lockf(PORT_LOCKS, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
-            with socket.socket() as probe:
-                probe.bind(("127.0.0.1", port))
-        except OSError:
-            continue
-        if port not in own_ports:
-            own_ports.add(port)
-            return port
 
 
 def wait_for(condition, about):

@@ -3,7 +3,8 @@ import fcntl
 import hashlib
 import subprocess
 
-from servers import PORT_LOCKS, PROGRAM, Process, Server, free_port, wait_for
+from ports import PORT_LOCKS
+from servers import PROGRAM, Process, Server, free_port, wait_for
 
 NAMES = ["refusing", "refusing-sharded", "evicting", "evicting-sharded", "locks-1", "locks-2"]
 

@@ -1,6 +1,7 @@
 // Services that work long or hang, and what they notice of the probes that find out.
 #include "actors/answering.hpp"
 #include "actors/applier/applier.hpp"
+#include "actors/seam/seam.hpp"
 #include "tests/scripted/slow_services.hpp"
 
 #include <doctest/doctest.h>
@@ -23,7 +24,7 @@ struct probed_service {
   ~probed_service() { runtime.strike(); }
 
   void send(auto message) {
-    caf::send_as(peer, caf::actor_cast<caf::actor>(applier), std::move(message));
+    seam::send_as(peer, caf::actor_cast<caf::actor>(applier), std::move(message));
     runtime.settle();
   }
 

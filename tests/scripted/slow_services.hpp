@@ -180,8 +180,7 @@ private:
   /// The service stays in a handler for a message that is not the peer's.
   void hang(int server) {
     runtime_.hold(node(server).service());
-    runtime_.post_raw(node(server).service(),
-                      caf::make_message(caf::sys_atom::value, caf::get_atom::value, std::string{"info"}),
+    runtime_.post_raw(node(server).service(), caf::make_message(caf::sys_atom_v, caf::get_atom_v, std::string{"info"}),
                       [](caf::message&) {});
   }
 

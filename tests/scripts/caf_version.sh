@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # usage: caf_version.sh CMAKE-DIRECTORY
-# Configures a project against the headers of several CAF versions. Only 0.17 is found, and the others are named.
+# Configures a project against the headers of several CAF versions. Only 0.17 and 1.1 are found, and the others are named.
 set -euo pipefail
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -8,7 +8,7 @@ cat >"$scratch/CMakeLists.txt" <<END
 cmake_minimum_required(VERSION 3.25)
 project(versions LANGUAGES CXX)
 list(APPEND CMAKE_MODULE_PATH "$1")
-find_package(CAF 0.17 REQUIRED)
+find_package(CAF MODULE REQUIRED)
 END
 
 # expect WORDS HEADER LINE: with LINE in that header, CMake prints WORDS.
@@ -26,6 +26,8 @@ expect() {
 }
 
 expect "Configuring done" config.hpp "#define CAF_VERSION 1706"
+expect 'found version "1.1.0"' detail/build_config.hpp $'#define CAF_VERSION 0100\n#define CAF_VERSION_STR "1.1.0"'
+expect "has CAF 1.2.0" detail/build_config.hpp '#define CAF_VERSION_STR "1.2.0"'
 expect "has CAF 0.16.5" config.hpp "#define CAF_VERSION 1605"
 expect "has CAF 0.18.6" detail/build_config.hpp "#define CAF_VERSION 1806"
 expect "has CAF 1.0.2" detail/build_config.hpp "#define CAF_VERSION 10002"

@@ -170,9 +170,10 @@ void serve(world_line& world, raft& mine) {
 int live(const lot& mine) try {
   troupe::log_to(std::make_shared<spdlog::logger>("nowhere")); // Losing a quorum is no news here.
   caf::actor_system_config config;
-  config.set("scheduler.policy", caf::atom("sharing"));
-  config.set("scheduler.max-threads", 2u);
-  config.set("scheduler.max-throughput", 100u);
+  troupe::compat::add_types<caf::id_block::guest_types>(config);
+  troupe::compat::set_policy(config, "sharing");
+  troupe::compat::set(config, "scheduler.max-threads", 2);
+  troupe::compat::set(config, "scheduler.max-throughput", 100);
   caf::actor_system system{config};
   world_line world{STDIN_FILENO, STDOUT_FILENO}; // Goes before the system does: it holds handles of its actors.
   const auto boot = world.listen();

@@ -16,17 +16,7 @@ namespace {
 constexpr auto longest_wait = std::chrono::seconds{10};
 
 /// Time to look for calls that have waited too long.
-struct overdue_check {};
-
-} // namespace
-
-} // namespace guest
-
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(guest::overdue_check)
-
-namespace guest {
-
-namespace {
+using overdue_check = caf::tick_atom;
 
 /// By what a reply finds the call that brought its request: what it echoes.
 struct echo {
@@ -78,7 +68,7 @@ void tell_end(const troupe::peer_handle& own, const troupe::lost_request& reques
       *reply);
 }
 
-using shell = remote_peer::extend<caf::reacts_to<overdue_check>>;
+using shell = remote_peer::extend<troupe::reacts_to<overdue_check>>;
 
 class remote_peer_shell final : public shell::base {
 public:

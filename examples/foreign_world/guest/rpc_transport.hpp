@@ -55,7 +55,7 @@ struct incoming_call {
 };
 
 /// A remote peer, as the own peer sees it (`raft_actor`) and as the network does.
-using remote_peer = troupe::raft_actor::extend<caf::reacts_to<incoming_call>>;
+using remote_peer = troupe::raft_actor::extend<troupe::reacts_to<incoming_call>>;
 
 /// Makes the actor that stands for one remote peer. It ends with `own`, and all calls that wait for it then fail.
 [[nodiscard]] remote_peer spawn_remote_peer(caf::actor_system& system, troupe::peer_handle own, call_function call);
@@ -63,3 +63,6 @@ using remote_peer = troupe::raft_actor::extend<caf::reacts_to<incoming_call>>;
 } // namespace guest
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(guest::incoming_call)
+CAF_BEGIN_TYPE_ID_BLOCK(guest_types, first_custom_type_id)
+CAF_ADD_TYPE_ID(guest_types, (guest::incoming_call))
+CAF_END_TYPE_ID_BLOCK(guest_types)

@@ -1,0 +1,120 @@
+/// \file
+/// The public seam for CAF 0.17. caf_1.hpp has the same names. Include troupe/compat.hpp instead of either.
+#pragma once
+
+#include "troupe/local_message.hpp"
+#include "troupe/seam/stored_error.hpp"
+
+#include <caf/all.hpp>
+
+#include <span>
+#include <stdexcept>
+#include <typeinfo>
+#include <vector>
+
+/// Lets actors send `type` within a process. CAF 1.1 needs the `id`.
+#define TROUPE_NUMBERED_MESSAGE(type, id) CAF_ALLOW_UNSAFE_MESSAGE_TYPE(type)
+
+namespace troupe {
+
+using caf::reacts_to;
+using caf::replies_to;
+
+namespace seam {
+
+using message_content = caf::type_erased_tuple;
+using missed_atom = caf::atom_constant<caf::atom("missed_fx")>;
+
+/// Whether CAF takes a `Message` for an `Other`. It does so for atoms, and for integers of one size and sign.
+template <class Message, class Other>
+inline constexpr bool is_taken_for = caf::type_nr<Other>::value != 0
+    && caf::type_nr<Other>::value == caf::type_nr<Message>::value && !caf::is_atom_constant<Other>::value;
+
+template <class T>
+inline constexpr bool is_annotation = caf::meta::is_annotation<T>::value;
+template <class T, bool Saves>
+inline constexpr bool is_callback =
+    Saves ? caf::meta::is_save_callback<T>::value : caf::meta::is_load_callback<T>::value;
+
+/// Whether a replicated actor may store CAF's own types. Their fields and codes differ between the versions.
+inline constexpr bool stores_types_of_caf = true;
+
+using error_category = caf::atom_value;
+using error_parts = basic_error_parts<error_category>;
+
+constexpr error_category category_named(std::string_view name) {
+  return pack_category<error_category>(name);
+}
+
+/// Ties an enum of errors to a stored category. Here the enum's own `make_error` does that.
+struct error_enum {
+  template <class Enum>
+  static constexpr error_enum of(std::string_view /*category*/) {
+    return {};
+  }
+};
+
+/// `error` must not be empty.
+inline error_parts parts_of(const caf::error& error, std::span<const error_enum> /*known*/ = {}) {
+  const auto& context = error.context();
+  if (context.match_elements<std::string>())
+    return {error.code(), error.category(), context.get_as<std::string>(0)};
+  return {error.code(), error.category(), context.empty() ? std::string{} : to_string(context)};
+}
+
+inline caf::error error_from(error_parts parts, std::span<const error_enum> /*known*/ = {}) {
+  return {parts.code, parts.category, parts.words.empty() ? caf::message{} : caf::make_message(std::move(parts.words))};
+}
+
+} // namespace seam
+
+namespace compat {
+
+template <class Block>
+void add_types(caf::actor_system_config& config) {
+  config.add_message_types<Block>();
+}
+
+template <class Block>
+void add_types() {} // Only messages for other processes need it.
+
+template <class Module>
+void load(caf::actor_system_config& config) {
+  config.load<Module>();
+}
+
+inline caf::actor_system_config& set(caf::actor_system_config& config, const std::string& name, unsigned value) {
+  return config.set(name, value);
+}
+
+inline caf::actor_system_config& set_policy(caf::actor_system_config& config, const std::string& policy) {
+  return config.set("scheduler.policy", caf::atom_from_string(policy));
+}
+
+template <class Inspector, class Object, class... Fields>
+auto fields(Inspector& f, Object& /*object*/, Fields&... each) {
+  static_assert(!std::is_enum_v<Object>, "troupe: `fields` is for structs. An enum among the fields needs no inspect");
+  return f(each...);
+}
+
+template <class... Values>
+std::string to_bytes(Values&... values) {
+  std::vector<char> bytes;
+  if (const auto failure = caf::binary_serializer{nullptr, bytes}(values...))
+    throw std::runtime_error{"a value cannot be encoded: " + to_string(failure)};
+  return {bytes.begin(), bytes.end()};
+}
+
+template <class... Values>
+bool from_bytes(std::string_view bytes, Values&... values) {
+  caf::binary_deserializer in{nullptr, bytes.data(), bytes.size()};
+  return !in(values...) && in.remaining() == 0;
+}
+
+inline std::string render(const caf::actor_system& system, const caf::error& error) {
+  return system.render(error);
+}
+
+} // namespace compat
+
+} // namespace troupe

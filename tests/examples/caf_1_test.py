@@ -1,0 +1,185 @@
+"""The examples as built with CAF 1.1, alone and in clusters with those of CAF 0.17.
+
+usage: caf_1_test.py FOLDER-OF-1.1 FOLDER-OF-0.17 [UNITTEST-OPTION...]
+"""
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+from ports import free_port
+
+NEW, OLD = (pathlib.Path(each) for each in sys.argv[1:3])
+PATIENCE = 180
+TRAILING_ENTRIES = 10_000  # A follower that lacks more than these needs a snapshot.
+
+
+def wait_for(condition, about):
+    deadline = time.monotonic() + PATIENCE
+    while not (result := condition()):
+        assert time.monotonic() < deadline, f"waited in vain for {about}"
+        time.sleep(0.05)
+    return result
+
+
+class Program:
+    """A process that replies to each line with one line."""
+
+    def __init__(self, case, *words, **variables):
+        self.errors = case.enterContext(tempfile.NamedTemporaryFile("r"))
+        with open(self.errors.name, "a") as errors:
+            self.child = case.enterContext(subprocess.Popen(
+                [str(each) for each in words], env=os.environ | variables, text=True, stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE, stderr=errors))
+        case.addCleanup(self.kill)
+
+    def ask(self, line):
+        print(line, file=self.child.stdin, flush=True)
+        return self.child.stdout.readline().strip()
+
+    def log(self):
+        return pathlib.Path(self.errors.name).read_text()
+
+    def kill(self):
+        self.child.kill()
+        self.child.wait()
+
+
+class Builds(unittest.TestCase):
+    def setUp(self):
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.links = [f"127.0.0.1:{free_port()}" for _ in range(3)]
+        self.ports, self.admins = ([free_port() for _ in range(3)] for _ in range(2))
+        self.servers, self.builds = {}, {}
+
+    def require(self, *names):
+        if not all((build / name).exists() for name in names for build in (OLD, NEW)):
+            self.skipTest(f"this test needs both builds of {' and '.join(names)}; the locks need libboost-dev")
+        for name in names:
+            self.assertIn("libcaf_core.so.0.17", subprocess.check_output(["ldd", OLD / name], text=True))
+
+    def keep(self, i, build, server):
+        self.servers[i], self.builds[i] = server, build
+
+    def stop(self, i):
+        if server := self.servers.pop(i, None):
+            self.assertIsNone(server.child.poll(), server.log())
+            server.kill()
+            self.assertNotIn("[error]", server.log())
+
+    def await_snapshot(self, i):
+        wait_for(lambda: "event=snapshot_installed" in self.servers[i].log(), "a snapshot from the other build")
+
+    def start_locks(self, i, build, name="data"):
+        self.stop(i)
+        self.keep(i, build, Program(self, build / "lock_server", i + 1, self.folder / f"{name}-{i}", "127.0.0.1",
+                                    self.ports[i], *self.links, LOCKS_ADMIN=str(self.admins[i])))
+
+    def lock_client(self, i, owner):
+        """A remote client needs its host's version of CAF."""
+        return Program(self, self.builds[i] / "lock_client", owner, "127.0.0.1", self.ports[i])
+
+    def admin(self, i, *words):
+        return subprocess.run([self.builds[i] / "lock_server", "ask", str(self.admins[i]), *words],
+                              capture_output=True, text=True, timeout=PATIENCE)
+
+    def leader_of_locks(self, i):
+        lines = self.admin(i, "members").stdout.splitlines()
+        return next((int(line.split()[0]) for line in lines if line.endswith(" leads")), None)
+
+    def move_locks(self, first, second):
+        self.require("lock_server", "lock_client")
+        for i in range(3):
+            self.start_locks(i, first)
+        ada = self.lock_client(0, "ada")
+        self.assertEqual(ada.ask("acquire printer 3600000"), "token 1")
+        self.stop(2)
+        for _ in range(TRAILING_ENTRIES + 1500):
+            self.assertEqual(ada.ask("acquire scanner 3600000"), "token 2")
+        self.start_locks(2, second)
+        self.await_snapshot(2)
+        bob = self.lock_client(2, "bob")
+        self.assertEqual((bob.ask("holder scanner"), bob.ask("acquire printer 1")), ("ada", "held by ada"))
+
+        # The node of the second build must vote or lead.
+        leader = wait_for(lambda: self.leader_of_locks(2), "a leader") - 1
+        self.assertNotEqual(leader, 2)
+        self.stop(leader)
+        self.assertEqual(bob.ask("acquire door 3600000"), "token 3")
+        self.start_locks(leader, second)
+        wait_for(lambda: self.admin(2, "transfer", "3").returncode == 0, "a leader of the second build")
+        carol = self.lock_client(1 - leader, "carol")
+        for _ in range(300):  # Replicas compare their hashes meanwhile.
+            self.assertEqual(carol.ask("acquire door 1"), "held by bob")
+
+        backup = self.folder / "backup"
+        self.assertEqual(self.admin(1 - leader, "backup", str(backup)).returncode, 0)
+        for i in range(3):
+            self.stop(i)
+        subprocess.run([second / "lock_server", "restore", backup, *(self.folder / f"copy-{i}" for i in range(3))],
+                       check=True, capture_output=True, timeout=PATIENCE)
+        for name, builds in ("copy", [second] * 3), ("data", [first] * 3):
+            for i, build in enumerate(builds):
+                self.start_locks(i, build, name)
+            dora = self.lock_client(2, "dora")
+            self.assertEqual([dora.ask(line) for line in ("holder printer", "holder door", "acquire lamp 1")],
+                             ["ada", "bob", "token 4"])
+            for i in range(3):
+                self.stop(i)
+
+    def start_store(self, i, build):
+        self.stop(i)
+        self.keep(i, build, Program(self, build / "kv_server", i + 1, self.folder / str(i), self.ports[i], *self.links))
+
+    def store_client(self, *nodes):
+        return Program(self, self.builds[nodes[0]] / "kv_client", *(self.ports[i] for i in nodes))
+
+    def move_store(self, first, second):
+        self.require("kv_server", "kv_client")
+        for i in range(3):
+            self.start_store(i, first)
+        self.assertEqual(self.store_client(0, 1, 2).ask("put name Ada"), "OK")
+        self.stop(2)
+        writer, large = self.store_client(0, 1), "x" * 400_000
+        for number in range(12):
+            self.assertEqual(writer.ask(f"put {number} {large}"), "OK")
+        self.start_store(2, second)
+        self.await_snapshot(2)
+        self.assertEqual(writer.ask("append name  Lovelace"), "OK")
+        reader = self.store_client(2)
+        self.assertEqual((reader.ask("get name"), reader.ask("get 0") == large), ("AdaLovelace", True))
+
+        leader = int(self.servers[2].ask("leader")) - 1
+        self.stop(leader)
+        self.assertEqual(reader.ask("get name"), "AdaLovelace")
+        for i in 0, 1:
+            self.start_store(i, second)
+        writer = self.store_client(0, 1, 2)
+        self.assertEqual((writer.ask("append name !"), writer.ask("get name")), ("OK", "AdaLovelace!"))
+        self.start_store(0, first)
+        self.assertEqual(self.store_client(0).ask("get name"), "AdaLovelace!")
+
+    def test_a_replicated_actor_moves_to_it_node_by_node(self):
+        self.move_locks(OLD, NEW)
+
+    def test_a_replicated_actor_moves_back(self):
+        self.move_locks(NEW, OLD)
+
+    def test_a_service_moves_to_it_node_by_node(self):
+        self.move_store(OLD, NEW)
+
+    def test_a_service_moves_back(self):
+        self.move_store(NEW, OLD)
+
+    def test_its_own_example_keeps_a_balance_and_an_error_code(self):
+        for amounts, replies in ([5, -7, 0], ["5", "overdrawn", "5"]), ([-2], ["3"]):
+            account = Program(self, NEW / "caf_1_account", 1, self.folder / "account", self.links[0])
+            self.assertEqual([account.ask(each) for each in amounts], replies)
+            account.kill()
+
+
+if __name__ == "__main__":
+    unittest.main(argv=[sys.argv[0], *sys.argv[3:]])
