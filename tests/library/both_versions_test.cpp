@@ -180,8 +180,8 @@ TEST_CASE("A handler's error is stored alike, and comes back with its code") {
   check_same(caf::make_error(caf::sec::connection_timeout), 53, of_system, "");
   check_same(caf::make_error(caf::exit_reason::user_shutdown), 4, of_exit, "");
   check_same(compat::make_error(2, "Held_9", "Ada"), 2, 0xf'4aa'c69'94a, "Ada");
-  CHECK(check_answer(caf::make_error(caf::sec::runtime_error, "a\"\\\nb"s, -1, 1.5, true, std::uint8_t{65}), 28,
-                     of_system, "(\"a\\\"\\\\\nb\", -1, 1.500000, true, 65)")
+  CHECK(check_answer(caf::make_error(caf::sec::runtime_error, "a\"\\\n\t\rb"s, -1, 1.5, true, std::uint8_t{65}), 28,
+                     of_system, "(\"a\\\"\\\\\\n\\t\rb\", -1, 1.500000, true, 65)")
         == caf::sec::runtime_error);
 }
 

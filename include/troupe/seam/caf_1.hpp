@@ -109,8 +109,10 @@ std::string printed_at(const caf::message& context, std::size_t at) {
     const auto& plain = context.get_as<std::string>(at);
     if (plain.starts_with('"'))
       return plain;
-    for (const char each : plain)
-      text.append(each == '"' || each == '\\' ? "\\" : "").push_back(each);
+    for (const char each : plain) {
+      const auto special = std::string_view{"\"\\\n\t"}.find(each);
+      text += special == std::string_view::npos ? std::string{each} : std::string{'\\', "\"\\nt"[special]};
+    }
     return '"' + text + '"';
   }
   if (context.match_element<bool>(at))
