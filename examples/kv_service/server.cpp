@@ -2,7 +2,9 @@
 #include "service.hpp"
 
 #include <caf/io/middleman.hpp>
+#include <spdlog/sinks/stdout_sinks.h>
 #include <troupe/durable_peer.hpp>
+#include <troupe/logging.hpp>
 
 #include <cstdlib>
 #include <iostream>
@@ -15,6 +17,8 @@ int main(int argc, char** argv) try {
     config.peers.emplace(troupe::peer_id(config.peers.size() + 1), argv[i]);
   if (const auto* ticket = std::getenv("TICKET"))
     config.ticket = ticket;
+  if (std::getenv("KV_LOG") != nullptr) // Also elections and snapshots, and not only warnings.
+    troupe::log_to(spdlog::stderr_logger_mt("raft"));
 
   caf::actor_system_config settings;
   troupe::compat::add_types<caf::id_block::kv_types>(settings);

@@ -2,7 +2,9 @@
 #include "admin.hpp"
 #include "locks_2.hpp"
 
+#include <spdlog/sinks/stdout_sinks.h>
 #include <troupe/http.hpp>
+#include <troupe/logging.hpp>
 
 #include <unistd.h>
 
@@ -103,6 +105,8 @@ int main(int argc, char** argv) try {
     config.max_program_version = 1;
   if (const auto* address = std::getenv("LOCKS_HTTP"))
     config.http = troupe::serve_http(address);
+  if (std::getenv("LOCKS_LOG") != nullptr)
+    troupe::log_to(spdlog::stderr_logger_mt("raft"));
 
   lock_settings settings;
   troupe::compat::add_types<caf::id_block::locks_2>(settings);

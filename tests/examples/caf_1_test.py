@@ -76,7 +76,7 @@ class Builds(unittest.TestCase):
     def start_locks(self, i, build, name="data"):
         self.stop(i)
         self.keep(i, build, Program(self, build / "lock_server", i + 1, self.folder / f"{name}-{i}", "127.0.0.1",
-                                    self.ports[i], *self.links, LOCKS_ADMIN=str(self.admins[i])))
+                                    self.ports[i], *self.links, LOCKS_ADMIN=str(self.admins[i]), LOCKS_LOG="1"))
 
     def lock_client(self, i, owner):
         """A remote client needs its host's version of CAF."""
@@ -97,8 +97,10 @@ class Builds(unittest.TestCase):
         ada = self.lock_client(0, "ada")
         self.assertEqual(ada.ask("acquire printer 3600000"), "token 1")
         self.stop(2)
-        for _ in range(TRAILING_ENTRIES + 1500):
-            self.assertEqual(ada.ask("acquire scanner 3600000"), "token 2")
+        for count in TRAILING_ENTRIES, 1, 1:  # The second snapshot compacts the log, and the third waits for that.
+            for _ in range(count):
+                self.assertEqual(ada.ask("acquire scanner 3600000"), "token 2")
+            self.assertEqual([self.admin(i, "snapshot").returncode for i in (0, 1)], [0, 0])
         self.start_locks(2, second)
         self.await_snapshot(2)
         bob = self.lock_client(2, "bob")
@@ -110,7 +112,7 @@ class Builds(unittest.TestCase):
         self.stop(leader)
         self.assertEqual(bob.ask("acquire door 3600000"), "token 3")
         self.start_locks(leader, second)
-        wait_for(lambda: self.admin(2, "transfer", "3").returncode == 0, "a leader of the second build")
+        wait_for(lambda: self.admin(2, "transfer", "3") and self.leader_of_locks(2) == 3, "the second build's lead")
         carol = self.lock_client(1 - leader, "carol")
         for _ in range(300):  # Replicas compare their hashes meanwhile.
             self.assertEqual(carol.ask("acquire door 1"), "held by bob")
@@ -132,7 +134,8 @@ class Builds(unittest.TestCase):
 
     def start_store(self, i, build):
         self.stop(i)
-        self.keep(i, build, Program(self, build / "kv_server", i + 1, self.folder / str(i), self.ports[i], *self.links))
+        self.keep(i, build, Program(self, build / "kv_server", i + 1, self.folder / str(i), self.ports[i], *self.links,
+                                    KV_LOG="1"))
 
     def store_client(self, *nodes):
         return Program(self, self.builds[nodes[0]] / "kv_client", *(self.ports[i] for i in nodes))
@@ -146,6 +149,7 @@ class Builds(unittest.TestCase):
         writer, large = self.store_client(0, 1), "x" * 400_000
         for number in range(12):
             self.assertEqual(writer.ask(f"put {number} {large}"), "OK")
+        wait_for(lambda: all("event=snapshot index=" in self.servers[i].log() for i in (0, 1)), "shorter logs")
         self.start_store(2, second)
         self.await_snapshot(2)
         self.assertEqual(writer.ask("append name  Lovelace"), "OK")

@@ -7,6 +7,7 @@
 namespace troupe::library::both_versions_test {
 enum class bank_error : std::uint8_t { overdrawn = 7 };
 enum class unlisted_error : std::uint8_t { lost = 3 };
+struct forgotten {};
 } // namespace troupe::library::both_versions_test
 
 #ifdef TROUPE_CAF_1
@@ -22,6 +23,9 @@ CAF_BEGIN_TYPE_ID_BLOCK(both_versions, first_custom_type_id + 50)
 CAF_ADD_TYPE_ID(both_versions, (troupe::library::both_versions_test::bank_error))
 CAF_ADD_TYPE_ID(both_versions, (troupe::library::both_versions_test::unlisted_error))
 CAF_END_TYPE_ID_BLOCK(both_versions)
+CAF_BEGIN_TYPE_ID_BLOCK(never_registered, first_custom_type_id + 60)
+CAF_ADD_TYPE_ID(never_registered, (troupe::library::both_versions_test::forgotten))
+CAF_END_TYPE_ID_BLOCK(never_registered)
 CAF_ERROR_CODE_ENUM(troupe::library::both_versions_test::bank_error)
 CAF_ERROR_CODE_ENUM(troupe::library::both_versions_test::unlisted_error)
 #endif
@@ -196,7 +200,7 @@ TEST_CASE("An error of a program's own category keeps it, and a refusal is told 
   caf::init_global_meta_objects<caf::id_block::both_versions>();
   CHECK(check_answer(caf::make_error(bank_error::overdrawn, "by 5"), 7, of_bank, "by 5") == bank_error::overdrawn);
   const auto lost = seam::parts_of(caf::make_error(unlisted_error::lost));
-  CHECK(lost.words.c_str() == doctest::Contains{"list its enum in the state's `errors`"});
+  CHECK(lost.words.c_str() == doctest::Contains{"unlisted_error in the state's `errors`"});
 #else
   CHECK(check_answer({7, caf::atom("bank"), caf::make_message("by 5")}, 7, of_bank, "by 5").code() == 7);
   CHECK(refusal_category == caf::atom("troupe"));
@@ -260,6 +264,12 @@ TEST_CASE("With CAF 1.1, a replicated actor that stores a type of CAF's own does
 }
 
 #ifdef TROUPE_CAF_1
+TEST_CASE("A replicated actor whose message is not registered does not start") {
+  caf::actor_system_config config;
+  caf::actor_system system{compat::set_policy(config, "sharing")};
+  CHECK_THROWS_WITH((replicated<holder<int, forgotten>>{system, {}}), doctest::Contains{"forgotten is not registered"});
+}
+
 struct batch_trait {
   using signatures = caf::type_list<caf::result<void>(installed_snapshot), caf::result<void>(applied_commands)>;
 };

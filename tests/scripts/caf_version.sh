@@ -32,3 +32,8 @@ expect "has CAF 0.16.5" config.hpp "#define CAF_VERSION 1605"
 expect "has CAF 0.18.6" detail/build_config.hpp "#define CAF_VERSION 1806"
 expect "has CAF 1.0.2" detail/build_config.hpp "#define CAF_VERSION 10002"
 expect "Troupe needs CAF 0.17" detail/build_config.hpp "#define CAF_VERSION_MAJOR 2"
+
+# The cache still names an earlier folder.
+expect "Configuring done" config.hpp "#define CAF_VERSION 1706"
+said=$({ cmake -S "$scratch" -B "$scratch/build" -DCAF_ROOT="$scratch/other" 2>&1 || true; } | tr -s ' \n' ' ')
+[[ $said == *"CAF_ROOT is $scratch/other, but"* ]] || { echo "caf_version: CAF_ROOT is ignored: $said" >&2; exit 1; }

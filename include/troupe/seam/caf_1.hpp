@@ -60,9 +60,9 @@ struct registration {
   }
 };
 
-/// Registers `T` before `main`, and before a program's static objects.
+/// Registers `T` before `main`. It has no `init_priority`, because GCC 12 can hang on that in a precompiled header.
 template <class T>
-[[gnu::init_priority(101)]] inline const registration registered{&register_type<T>};
+inline const registration registered{&register_type<T>};
 
 template <class Message, class Other>
 inline constexpr bool is_taken_for =
@@ -163,7 +163,8 @@ inline error_parts parts_of(const caf::error& error, std::span<const error_enum>
     if (each.id == error.category())
       return {error.code(), each.category, words_of(context)};
   return {static_cast<std::uint8_t>(caf::sec::runtime_error), category_named("system"),
-          printed(error) + ". To keep its code, list its enum in the state's `errors`"};
+          printed(error) + ". To keep its code, list its enum " + std::string{caf::query_type_name(error.category())}
+              + " in the state's `errors`"};
 }
 
 /// Any other category, also that of refusals, becomes a `runtime_error` with the words, the category and the code.
