@@ -90,12 +90,21 @@ class Builds(unittest.TestCase):
         lines = self.admin(i, "members").stdout.splitlines()
         return next((int(line.split()[0]) for line in lines if line.endswith(" leads")), None)
 
+    def make_leader(self, i):
+        def leads():
+            leader = self.leader_of_locks(i)
+            if leader not in (None, i + 1):
+                self.admin(leader - 1, "transfer", str(i + 1))
+            return leader == i + 1
+        wait_for(leads, "a transfer")
+
     def move_locks(self, first, second):
         self.require("lock_server", "lock_client")
         for i in range(3):
             self.start_locks(i, first)
         ada = self.lock_client(0, "ada")
         self.assertEqual(ada.ask("acquire printer 3600000"), "token 1")
+        self.make_leader(0)  # A new leader would keep its entries for a node that has not answered it yet.
         self.stop(2)
         for count in TRAILING_ENTRIES, 1, 1:  # The second snapshot compacts the log, and the third waits for that.
             for _ in range(count):
@@ -112,7 +121,7 @@ class Builds(unittest.TestCase):
         self.stop(leader)
         self.assertEqual(bob.ask("acquire door 3600000"), "token 3")
         self.start_locks(leader, second)
-        wait_for(lambda: self.admin(2, "transfer", "3") and self.leader_of_locks(2) == 3, "the second build's lead")
+        self.make_leader(2)
         carol = self.lock_client(1 - leader, "carol")
         for _ in range(300):  # Replicas compare their hashes meanwhile.
             self.assertEqual(carol.ask("acquire door 1"), "held by bob")
@@ -145,26 +154,28 @@ class Builds(unittest.TestCase):
         for i in range(3):
             self.start_store(i, first)
         self.assertEqual(self.store_client(0, 1, 2).ask("put name Ada"), "OK")
-        self.stop(2)
-        writer, large = self.store_client(0, 1), "x" * 400_000
+        leader = int(self.servers[0].ask("leader")) - 1
+        late, other = (i for i in range(3) if i != leader)
+        self.assertEqual(self.store_client(late).ask("get name"), "Ada")
+        self.stop(late)
+        writer, large = self.store_client(leader, other), "x" * 400_000
         for number in range(12):
             self.assertEqual(writer.ask(f"put {number} {large}"), "OK")
-        wait_for(lambda: all("event=snapshot index=" in self.servers[i].log() for i in (0, 1)), "shorter logs")
-        self.start_store(2, second)
-        self.await_snapshot(2)
-        self.assertEqual(writer.ask("append name  Lovelace"), "OK")
-        reader = self.store_client(2)
+        wait_for(lambda: all("event=snapshot index=" in self.servers[i].log() for i in (leader, other)), "shorter logs")
+        self.start_store(late, second)
+        self.await_snapshot(late)
+        self.assertEqual(writer.ask("append name Lovelace"), "OK")
+        reader = self.store_client(late)
         self.assertEqual((reader.ask("get name"), reader.ask("get 0") == large), ("AdaLovelace", True))
 
-        leader = int(self.servers[2].ask("leader")) - 1
         self.stop(leader)
         self.assertEqual(reader.ask("get name"), "AdaLovelace")
-        for i in 0, 1:
+        for i in leader, other:
             self.start_store(i, second)
         writer = self.store_client(0, 1, 2)
         self.assertEqual((writer.ask("append name !"), writer.ask("get name")), ("OK", "AdaLovelace!"))
-        self.start_store(0, first)
-        self.assertEqual(self.store_client(0).ask("get name"), "AdaLovelace!")
+        self.start_store(late, first)
+        self.assertEqual(self.store_client(late).ask("get name"), "AdaLovelace!")
 
     def test_a_replicated_actor_moves_to_it_node_by_node(self):
         self.move_locks(OLD, NEW)
