@@ -65,11 +65,11 @@ using write_id = number<struct write_tag>;
 using operation_id = number<struct operation_id_tag>;
 
 /// One number for a whole cluster, which gates new formats of entries and snapshots. It never falls.
-/// Levels 0 to 6 are those of releases 0.1 to 0.7. From 2 on, a level begins with an entry in the log.
+/// Levels 0 to 6 are those of releases 0.1 to 0.7, and 7 is that of 0.9. From 2 on, a level begins with a log entry.
 using feature_level = std::uint32_t;
 
-/// The highest level that this release supports. A later release raises it, so name a number to keep the way back.
-inline constexpr feature_level highest_feature_level = 6;
+/// The highest level that this release supports, and that of a new cluster. A later release raises it.
+inline constexpr feature_level highest_feature_level = 7;
 
 /// The version of a program's own state machine, from 1 to 65,535. It rises as the feature level does, and never falls.
 using program_version = std::uint16_t;

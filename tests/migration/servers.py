@@ -20,7 +20,7 @@ PROGRAM = os.path.abspath(os.environ.get("TROUPE_BIN") or os.environ["TROUPE_PRO
 PROGRAMS = pathlib.Path(os.environ["TROUPE_PROGRAM"]).resolve().parent
 SOURCE = os.environ.get("TROUPE_SOURCE", "redis-server")
 PATIENCE = 180
-NEWEST_LEVEL = 6
+NEWEST_LEVEL = 7
 # redis-py 6 removes these codes from its errors' texts, where the tests look for them.
 for error_code in "ASK", "TRYAGAIN", "MOVED", "CLUSTERDOWN", "CROSSSLOT", "MASTERDOWN":
     redis.connection.DefaultParser.EXCEPTION_CLASSES.pop(error_code, None)
