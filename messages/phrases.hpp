@@ -43,6 +43,10 @@ inline constexpr auto changes_only_first = "Troupe changes only the first ";
 inline constexpr auto has_due_fields =
     "ERR the hash has fields that are due, and the source may have left them out of its copy";
 
+/// The refusal of a plain connection.
+inline constexpr auto tls_only =
+    "DENIED this node takes TLS only; give redis-cli --tls --cacert FILE, or troupe --tls-ca FILE";
+
 /// Refusals by an overloaded store.
 inline constexpr auto script_waited_too_long =
     "BUSY this script has waited too long behind other scripts; nothing was done, try again later";

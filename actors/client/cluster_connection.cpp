@@ -1,5 +1,7 @@
 #include "actors/client/cluster_connection.hpp"
 
+#include "messages/phrases.hpp"
+
 #include <algorithm>
 #include <thread>
 #include <utility>
@@ -43,7 +45,16 @@ void cluster_connection::select(unsigned database) {
 std::optional<resp_reply> cluster_connection::open(instant deadline) {
   if (connection_.is_open())
     return std::nullopt;
-  connection_ = resp_client::connect(addresses_[position_], deadline - instant::clock::now(), credentials_);
+  const auto& at = addresses_[position_];
+  if (!credentials_ && !login_.empty() && !is_loopback(at)) {
+    // A forgotten CA must not send the password over the network in plain text, to a node that would refuse it.
+    connection_ = resp_client::connect(at, deadline - instant::clock::now());
+    auto probe = connection_.call({"PING"}, deadline - instant::clock::now());
+    connection_.close(); // Protected mode may have ended the connection.
+    if (probe.is_lost() || probe.text == phrases::tls_only)
+      return probe;
+  }
+  connection_ = resp_client::connect(at, deadline - instant::clock::now(), credentials_);
   if (!connection_.is_open())
     return resp_reply{resp_reply::kind::lost, connection_.trouble()};
   has_connected_ = true;

@@ -11,9 +11,9 @@ namespace troupe {
 
 namespace {
 
-std::string status_request(const endpoint& at, const server_access& access) {
+std::string status_request(const endpoint& at, const server_access& access, bool logs_in) {
   const auto head = "GET /status HTTP/1.1\r\nConnection: close\r\nHost: " + to_string(at) + "\r\n";
-  if (access.login().empty())
+  if (!logs_in || access.login().empty())
     return head + "\r\n";
   const auto login = access.user + ':' + access.password;
   std::vector<unsigned char> text(2 * login.size() + 4);
@@ -22,10 +22,11 @@ std::string status_request(const endpoint& at, const server_access& access) {
   return head + "Authorization: Basic " + std::string{text.begin(), text.end()} + "\r\n\r\n";
 }
 
-std::optional<http::response> fetch_status(const endpoint& at, const server_access& access, instant deadline) {
+std::optional<http::response> fetch_status(const endpoint& at, const server_access& access, bool logs_in,
+                                           instant deadline) {
   constexpr std::size_t most_bytes = std::size_t{8} << 20;
   auto connection = resp_client::connect(at, deadline - now(), access.credentials);
-  connection.send_plain(status_request(at, access), deadline);
+  connection.send_plain(status_request(at, access, logs_in), deadline);
   for (std::string input; connection.is_open() && now() < deadline && input.size() < most_bytes;) {
     input += connection.receive_bytes(std::max(deadline - now(), duration::zero()));
     if (auto whole = http::read_response(input))
@@ -41,7 +42,11 @@ std::optional<http::response> fetch_status(const endpoint& at, const server_acce
 std::optional<resp_reply> call_over_http(const endpoint& at, const server_access& access,
                                          const std::vector<std::string>& command, instant deadline) {
   using kind = resp_reply::kind;
-  const auto response = fetch_status(at, access, deadline);
+  // Over a plain network the password waits until the node asks for it. One that requires TLS never does.
+  const bool is_safe = access.credentials || is_loopback(at);
+  auto response = fetch_status(at, access, is_safe, deadline);
+  if (!is_safe && response && response->status == 401 && !access.login().empty())
+    response = fetch_status(at, access, true, deadline);
   if (!response)
     return std::nullopt;
   const auto line = response->body.substr(0, response->body.find('\n'));
