@@ -5,6 +5,7 @@
 #include "messages/features.hpp"
 #include "messages/snapshot_content.hpp"
 #include "persistence/inspected_files.hpp"
+#include "persistence/new_members.hpp"
 #include "persistence/record_reader.hpp"
 #include "persistence/recovery.hpp"
 #include "persistence/snapshot_file.hpp"
@@ -17,11 +18,6 @@
 namespace troupe {
 
 namespace {
-
-// The file holds one of these.
-constexpr std::string_view peer_interface = "durable peer";
-constexpr std::string_view actor_interface = "replicated actor";
-constexpr std::string_view node_interface = "node";
 
 std::string interface_path(const std::string& directory) {
   return directory + "/interface";
@@ -72,8 +68,6 @@ bool is_foreign_to(const typed_parts::typed_machine& actor, file_system& files, 
 void check_interface(file_system& files, const std::string& directory, const data_directory::content& noted,
                      const starting_program& program) {
   const auto own = interface_of(program);
-  if (own == node_interface)
-    return;
   const auto path = interface_path(directory);
   const auto recorded = read_record(files, path);
   const auto refuse = [&](std::string_view owner, const std::string& more = {}) {
@@ -83,8 +77,11 @@ void check_interface(file_system& files, const std::string& directory, const dat
                             + more,
                         damage::none};
   };
-  if (noted.promised_level
-      >= feature::node_sessions) { // No durable peer can use it, whatever an earlier start has recorded.
+  const bool is_above_level_1 = noted.promised_level >= feature::node_sessions;
+  if (own == node_interface) {
+    if (recorded == actor_interface || (recorded == peer_interface && !is_above_level_1))
+      refuse("a " + recorded, ". To take these data over for good, copy the directory, and then delete " + path);
+  } else if (is_above_level_1) { // No durable peer can use it, whatever an earlier start has recorded.
     if (own == peer_interface)
       refuse(recorded == actor_interface ? "a replicated actor" : "a node or a replicated actor above feature level 1");
   } else if (recorded == (own == peer_interface ? actor_interface : peer_interface)) {
@@ -99,8 +96,18 @@ void check_interface(file_system& files, const std::string& directory, const dat
 void record_interface(file_system& files, const std::string& directory, const starting_program& program) {
   const auto own = interface_of(program);
   const auto path = interface_path(directory);
-  if ((own != node_interface || files.exists(path)) && read_record(files, path) != own)
+  if (program.is_embedded && read_record(files, path) != own)
     write_record(files, path, std::string{own});
+}
+
+std::string read_interface(file_system& files, const std::string& directory) {
+  return read_record(files, interface_path(directory));
+}
+
+void copy_program_records(file_system& files, const std::string& from, const std::string& to) {
+  for (const auto* name : drafting::program_records)
+    if (const auto recorded = read_record(files, from + name); !recorded.empty())
+      write_record(files, to + name, recorded);
 }
 
 } // namespace troupe

@@ -1,28 +1,42 @@
 /// \file
-/// The file `interface` of a data directory. It keeps a replicated actor and a durable peer off each other's data.
+/// The file `interface` of a data directory. It keeps other programs off the data of a replicated actor or a durable
+/// peer.
 ///
-/// A replicated actor raises the feature level, and a durable peer supports only level 1. So one start of the wrong
-/// program would lock the peer out for good. A state machine of the program's own may take over any directory.
+/// Another program may raise the feature level, or write snapshots of its own. So one start of the wrong program would
+/// lock the right one out for good.
 #pragma once
 
 #include "persistence/data_directory.hpp"
 #include "troupe/state_machine.hpp"
 
 #include <string>
+#include <string_view>
 
 namespace troupe {
+
+// The file holds one of these.
+inline constexpr std::string_view peer_interface = "durable peer";
+inline constexpr std::string_view actor_interface = "replicated actor";
+inline constexpr std::string_view node_interface = "node";
 
 /// The program that starts on a directory. With neither part it is a sharded node without a state machine of its own.
 struct starting_program {
   const state_machine* machine = nullptr;
   bool is_durable_peer = false;
+  bool is_embedded = true; ///< False for the server.
 };
 
 /// Throws `storage_error` if `directory`, whose identity is `noted`, belongs to another interface. Writes nothing.
 void check_interface(file_system& files, const std::string& directory, const data_directory::content& noted,
                      const starting_program& program);
 
-/// Records the interface, durably unless the disk is full. A directory that only nodes have used needs no record.
+/// Records the interface, durably unless the disk is full. The server records none.
 void record_interface(file_system& files, const std::string& directory, const starting_program& program);
+
+/// Returns the recorded interface. That is empty if the file is missing or damaged.
+[[nodiscard]] std::string read_interface(file_system& files, const std::string& directory);
+
+/// Gives the directory `to` the `program_records` of the directory `from`, as far as that has them.
+void copy_program_records(file_system& files, const std::string& from, const std::string& to);
 
 } // namespace troupe

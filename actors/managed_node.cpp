@@ -15,6 +15,7 @@
 #include "actors/port/port.hpp"
 #include "actors/running_node.hpp"
 #include "messages/features.hpp"
+#include "messages/log_offsets.hpp"
 #include "messages/shard_map.hpp"
 #include "persistence/file_system.hpp"
 #include "persistence/node_backup.hpp"
@@ -107,11 +108,6 @@ node_config with_shards(node_config config, const sharding::setup& shards) {
           "options.limits.proposal_bytes must be at least 2 MiB, so that shards can move");
   require(!config.cluster.empty(), "cluster is empty");
   config.cluster = name_with_shards(config.cluster, options.shards);
-  config.max_feature_level = std::max<feature_level>(config.max_feature_level, 2);
-  if (!config.options.wall_clock)
-    config.options.wall_clock = [] {
-      return std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1};
-    };
   return config;
 }
 
@@ -124,11 +120,9 @@ void require_sound(const node_config& config) {
   require(!config.cluster.empty(), "cluster is empty");
   require(config.tls != tls_mode::off || config.certificates.certificate.empty(),
           "certificates are given, and tls is off; set it to tls_mode::require");
-  require(config.max_feature_level >= 1 && config.max_feature_level <= highest_feature_level,
-          "max_feature_level (" + std::to_string(config.max_feature_level) + ") must be from 1 to "
+  require(config.max_feature_level <= highest_feature_level,
+          "max_feature_level (" + std::to_string(config.max_feature_level) + ") must be at most "
               + std::to_string(highest_feature_level));
-  require(config.options.times.read_lease == duration::zero() || config.max_feature_level >= 2,
-          "options.times.read_lease needs feature level 2; set max_feature_level = 2");
   require((config.reads.what == read_policy::kind::stale) == (config.reads.max_age > duration::zero()),
           "reads.max_age must be positive for stale reads, and 0 for all others");
   constexpr auto least_segment = std::size_t{4} << 10;
@@ -156,21 +150,36 @@ tls::shared_credentials credentials_of(const node_config& config) {
   return load_credentials(config.certificates, config.tls, config.cluster, config.id);
 }
 
-/// Returns the level and version that the node supports. `machine` may be null.
-versioned_level supported_level(const node_config& config, const state_machine* machine, const sharding::setup* shards) {
+/// Sets the level and version that the node supports, and those that it wants. `machine` may be null.
+/// The interface itself needs the level `least`, whatever the program names.
+void set_levels(node_options& options, const node_config& config, const state_machine* machine,
+                const sharding::setup* shards, feature_level least) {
   const auto of_machine = machine != nullptr ? machine->highest_program_version() : program_version{1};
   const auto known = shards != nullptr ? shards->factory->highest_program_version() : of_machine;
   require(known >= of_machine, "the shard_factory must know the state machine's highest program version");
   const auto version = std::min(known, config.max_program_version);
   require(version >= 1, "max_program_version or highest_program_version is 0; versions count from 1");
   const bool has_monitors = machine != nullptr && version == known && typed_parts::has_monitors(*machine);
-  require(config.max_feature_level >= feature::program_versions || (version == 1 && !has_monitors),
-          "program versions and monitors need feature level 3; set max_feature_level = 3");
-  return with_version(config.max_feature_level, version);
+  const bool is_named = config.max_feature_level != 0;
+  const auto most = is_named ? std::max(config.max_feature_level, least) : highest_feature_level;
+  auto needed = least;
+  const auto need = [&](feature_level level, const std::string& who_needs) {
+    require(most >= level,
+            who_needs + " feature level " + std::to_string(level) + "; raise max_feature_level, or leave it out");
+    needed = std::max(needed, level);
+  };
+  if (config.options.times.read_lease != duration::zero())
+    need(feature::read_leases, "options.times.read_lease needs");
+  if (version > 1 || has_monitors)
+    need(feature::program_versions, "program versions and monitors need");
+  options.holds_level = version < known;
+  options.max_feature_level = with_version(most, version);
+  options.wanted_feature_level = with_version(is_named && !options.holds_level ? most : needed, version);
 }
 
 /// Chance enters here, and nowhere below.
-node_options options_of(const node_config& config, const state_machine* machine, const sharding::setup* shards) {
+node_options options_of(const node_config& config, const state_machine* machine, const sharding::setup* shards,
+                        bool is_replicated_actor) {
   require_sound(config);
   std::random_device dice;
   node_options options;
@@ -192,7 +201,13 @@ node_options options_of(const node_config& config, const state_machine* machine,
   if (!config.keep_seed)
     options.peer.seed = std::uint64_t{dice()} << 32 | dice();
   options.fresh_uuid = draw_uuid(dice);
-  options.max_feature_level = options.wanted_feature_level = supported_level(config, machine, shards);
+  options.is_embedded = true;
+  const bool is_plain = shards == nullptr && !is_replicated_actor;
+  set_levels(options, config, machine, shards, is_plain ? 1 : feature::node_sessions);
+  if (!options.peer.wall_clock && (machine != nullptr || shards != nullptr)) { // A durable peer has no timers.
+    options.peer.wall_clock = system_time;
+    options.keeps_elapsed_time = is_plain; // Before release 0.9, only the others had this default.
+  }
   if (shards != nullptr) {
     options.shards = *shards;
     options.shards->gather = config.gather;
@@ -249,7 +264,7 @@ log_label label_of(const node_config& config) {
 }
 
 node_options checked_options(const node_config& config) {
-  return options_of(config, nullptr, nullptr);
+  return options_of(config, nullptr, nullptr, false);
 }
 
 node_end_handler end_handler_of(const node_config& config) {
@@ -303,7 +318,8 @@ struct node::inside {
   inside(caf::actor_system* given, const node_config& config, const std::shared_ptr<state_machine>& machine,
          const typed_parts::typed_interface* typed, const sharding::setup* sharded) try
       : system{given ? *given : own.emplace().system}, has_agenda{machine && machine->effects_and_timers() != nullptr},
-        observer{config.http ? config.http(config) : nullptr}, running{system, *files, options_of(config, machine.get(), sharded), machine,
+        observer{config.http ? config.http(config) : nullptr},
+        running{system, *files, options_of(config, machine.get(), sharded, typed != nullptr), machine,
                 end_handler_of(config)},
         peer{running.peer()}, whole{running.whole()},
         port{spawn_port(system, placement::io, peer, {config.gather}, describe_program(machine, {config.id, running.start_id()}, config.options, typed), config.reads)},

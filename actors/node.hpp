@@ -23,6 +23,8 @@ struct level_parts {
   promise_keeper promises = {};
   session_id session = {}; ///< Numbers its clients' commands from level 2 on.
   bool are_commands_resent = false; ///< See `peer_core_parts`.
+  bool keeps_elapsed_time = false;  ///< Likewise.
+  bool is_named_alone = false;      ///< Likewise.
 };
 
 /// `make`, for those who want to see all of the peer's actors. Throws as `make` does. With `known`, the newest

@@ -51,6 +51,10 @@ struct node_options {
   versioned_level max_feature_level = 1;
   /// The node wants this level at once. If it founds its cluster in this start, it wants the highest that it supports.
   versioned_level wanted_feature_level = 1;
+  /// An existing cluster stays at its level, or at the wanted one: this node supports no more.
+  bool holds_level = false;
+  bool keeps_elapsed_time = false; ///< See `log_clock::keep_elapsed_time`.
+  bool is_embedded = false;        ///< The node is a program's own, and not the server.
   /// Makes the node sharded. `cluster` must then be a `name_with_shards`, and `max_feature_level` at least 2.
   std::optional<sharding::setup> shards;
   /// Receives the commands in place of a state machine. The peer may then stop before its node.

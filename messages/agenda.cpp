@@ -2,6 +2,7 @@
 //
 //     u64 time | u64 last effect | u64 count | effects' texts | u64 count | timers, each: name | u64 due | command
 //
+// If the effects' ids have a gap, the top bit of their count is set, and each text follows its u64 id.
 // From feature level 3 on, monitors may follow up to the end, each: name | sender | u64 silence
 #include "troupe/agenda.hpp"
 #include "messages/monitor_commands.hpp"
@@ -16,6 +17,8 @@ namespace troupe {
 
 namespace {
 
+constexpr auto explicit_ids = std::uint64_t{1} << 63;
+
 void put_long_text(std::string& out, std::string_view text) {
   wire_writer{out}.put(std::uint64_t{text.size()});
   out += text;
@@ -28,9 +31,13 @@ std::string take_long_text(wire_reader& in) {
 } // namespace
 
 std::uint64_t agenda::emit(std::string content) {
-  effect_bytes_ += content.size() + effect_overhead_bytes;
-  effects_.push_back({++last_effect_, shared_bytes{std::move(content)}});
+  add_effect(std::max(last_effect_, id_floor_) + 1, std::move(content));
   return last_effect_;
+}
+
+void agenda::add_effect(std::uint64_t id, std::string content) {
+  effect_bytes_ += content.size() + effect_overhead_bytes;
+  effects_.push_back({last_effect_ = id, shared_bytes{std::move(content)}});
 }
 
 void agenda::acknowledge(std::uint64_t id) {
@@ -76,9 +83,13 @@ std::optional<std::string> agenda::take_due() {
 std::string agenda::encode() const {
   std::string bytes;
   wire_writer out{bytes};
-  out.put(static_cast<std::uint64_t>(now_)).put(last_effect_).put(std::uint64_t{effects_.size()});
-  for (const auto& each : effects_)
+  const bool has_gap = !effects_.empty() && last_effect_ - effects_.front().id >= effects_.size();
+  out.put(static_cast<std::uint64_t>(now_)).put(last_effect_).put(effects_.size() | (has_gap ? explicit_ids : 0));
+  for (const auto& each : effects_) {
+    if (has_gap)
+      out.put(each.id);
     put_long_text(bytes, each.content.view());
+  }
   out.put(std::uint64_t{timers_.size()});
   for (const auto& [name, each] : timers_) {
     put_long_text(bytes, name);
@@ -98,11 +109,17 @@ std::optional<agenda> agenda::decode(std::string_view bytes) {
   agenda made;
   const auto time = static_cast<std::int64_t>(in.take<std::uint64_t>());
   const auto last = in.take<std::uint64_t>();
-  const auto effects = in.take<std::uint64_t>();
+  const auto count = in.take<std::uint64_t>();
+  const auto effects = count & ~explicit_ids;
   if (effects > last)
     return std::nullopt;
-  for (made.last_effect_ = last - effects; made.last_effect_ < last && in.sound();)
-    made.emit(take_long_text(in));
+  for (auto left = effects; left > 0 && in.sound(); --left) {
+    const auto id = count == effects ? last - left + 1 : in.take<std::uint64_t>();
+    if (id <= made.last_effect_ || id > last)
+      return std::nullopt;
+    made.add_effect(id, take_long_text(in));
+  }
+  made.last_effect_ = last;
   for (auto left = in.take<std::uint64_t>(); left > 0 && in.sound(); --left) {
     auto name = take_long_text(in);
     const auto due = static_cast<std::int64_t>(in.take<std::uint64_t>());

@@ -55,6 +55,7 @@ struct applied {
   std::optional<std::uint64_t> state_bytes = {};
   std::optional<session_answers> answers = {}; ///< The last ones of these entries, which need no message of their own.
   duration hashing_took{};                     ///< The part of `took` that `state_machine::state_hash` took.
+  std::optional<std::int64_t> clock_offset = {}; ///< See `log_offsets::clock`.
 };
 
 /// The applier has finished some work. Entries that no `applied` reports yet show in its `finished_index`.

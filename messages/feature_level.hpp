@@ -29,8 +29,9 @@ struct level_options {
   feature_level detected = 1; ///< 0 if a member may still run the first release.
   versioned_level wanted = 1; ///< The peer pursues this level without a request.
   /// The peer founds its cluster, and pursues `own.supported`. A member that supports less makes the cluster one that
-  /// is being upgraded: the wish then falls to `highest_unasked_level`.
+  /// is being upgraded: the wish then falls to `unasked`.
   bool is_founder = false;
+  feature_level unasked = highest_unasked_level;
 };
 
 /// From the links to the peer: the levels of another node, whose hello was accepted.

@@ -92,7 +92,7 @@ inline constexpr feature_level bounded_trials = 6;           // A trial that onl
 inline constexpr feature_level whole_stream_reads = 6;       // A stream's read without COUNT or BLOCK may be cut.
 
 // Level 7, release 0.9.                                        Below this level:
-inline constexpr feature_level clock_offsets = 7;            // A `node` without a wall clock keeps the time of 0.8.
+inline constexpr feature_level clock_offsets = 7;            // A `node` whose log began with elapsed time keeps that time.
 inline constexpr feature_level user_kills = 7;               // CLIENT KILL USER cannot be sent through the log.
 
 } // namespace feature

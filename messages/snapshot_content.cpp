@@ -13,7 +13,7 @@ namespace troupe {
 namespace {
 
 constexpr std::string_view magic = "TROUPSTA";
-constexpr std::uint32_t newest_content_version = 2;
+constexpr std::uint32_t newest_content_version = 3;
 constexpr std::size_t before_sections = 8 + 4 + 4;
 constexpr std::size_t checksum_bytes = 4;
 /// More than any head will ever need; damaged lengths end here.
@@ -27,11 +27,12 @@ enum class section : std::uint8_t {
   level = 4,
   members = 5,
   agenda = 6,
-  omitted_state = 7
+  omitted_state = 7,
+  offsets = 8
 };
 
-std::uint32_t content_version_at(feature_level level) {
-  return level < 2 ? 1 : 2;
+std::uint32_t content_version_of(const snapshot_head& head) {
+  return head.offsets != log_offsets{} ? 3 : head.level < 2 ? 1 : 2;
 }
 
 void put_section(std::string& out, section type, std::string_view content) {
@@ -105,6 +106,12 @@ std::optional<decoded_sections> decode_sections(std::string_view bytes) {
       return std::nullopt;
   }
   head.omits_state = is_next(in, section::omitted_state) && take_section(in, section::omitted_state).has_value();
+  if (is_next(in, section::offsets)) {
+    auto offsets = take_section(in, section::offsets).value_or(wire_reader{{}});
+    head.offsets = take_offsets(offsets);
+    if (!offsets.complete())
+      return std::nullopt;
+  }
   const bool is_whole = members->complete() && sessions->complete() && layout->complete() && version->complete();
   return is_whole && in.complete() ? std::optional{std::move(head)} : std::nullopt;
 }
@@ -143,8 +150,13 @@ std::string encode(const snapshot_head& head) {
   }
   if (head.omits_state)
     put_section(sections, section::omitted_state, {});
+  if (head.offsets != log_offsets{}) {
+    std::string offsets;
+    put_offsets(offsets, head.offsets);
+    put_section(sections, section::offsets, offsets);
+  }
   std::string bytes{magic};
-  wire_writer{bytes}.put(content_version_at(head.level)).put(static_cast<std::uint32_t>(sections.size()));
+  wire_writer{bytes}.put(content_version_of(head)).put(static_cast<std::uint32_t>(sections.size()));
   return bytes + sections + head.agenda;
 }
 
@@ -213,7 +225,7 @@ snapshot_state::snapshot_state(std::shared_ptr<snapshot_reader> reader) : reader
   auto head = decode_sections(sections);
   if (!head)
     refuse(what, "lacks a mandatory section: members, sessions, layout or feature level");
-  if (version != content_version_at(head->level))
+  if (version != content_version_of(*head))
     refuse(what, "has a feature level that does not fit its content version");
   at_ = before_sections + size;
   if (head->agenda_bytes > what.size_bytes - at_ - checksum_bytes)

@@ -4,7 +4,7 @@
 /// Content, byte by byte (little-endian). Stores and links carry it as it is:
 ///
 ///      0  char[8]  "TROUPSTA"
-///      8  u32      content version: 1 below feature level 2, else 2
+///      8  u32      content version: 3 with section 8; otherwise 1 below feature level 2, else 2
 ///     12  u32      bytes of the sections
 ///     16  sections, each: u8 type | u32 bytes | content; all of these, each once, in this order:
 ///           1  configuration: three lists (incoming, outgoing, learners), each u32 count | u64 peer...
@@ -16,11 +16,13 @@
 ///           5  the members with disks and addresses (membership.hpp), only once there is a configuration entry
 ///           6  u64 bytes of the agenda, only if the state machine has one
 ///           7  empty, only if the state is omitted because the state machine has it on its own disk
+///           8  the clock offset and the id floor (log_offsets.hpp), only if there is one
 ///      .  the agenda (messages/agenda.cpp), which may be larger than any head
 ///      .  the state, as the state machine saved it
 ///     -4  u32      CRC-32C of everything before
 #pragma once
 
+#include "messages/log_offsets.hpp"
 #include "messages/membership.hpp"
 #include "messages/node_sessions.hpp"
 #include "messages/program_version.hpp"
@@ -44,6 +46,7 @@ struct snapshot_head {
   session_table sessions = {};
   std::string agenda = {}; ///< Encoded. Empty if there is none.
   bool omits_state = false;
+  log_offsets offsets = {};
   friend bool operator==(const snapshot_head&, const snapshot_head&) = default;
 };
 

@@ -2,6 +2,7 @@
 /// What a peer and its own actors say to each other about snapshots (paper §7).
 #pragma once
 
+#include "messages/log_offsets.hpp"
 #include "messages/node_sessions.hpp"
 #include "messages/program_version.hpp"
 #include "troupe/raft_messages.hpp"
@@ -83,6 +84,7 @@ struct state_built {
   session_table sessions = {};
   std::string agenda = {}; ///< Encoded. Empty if the snapshot has none.
   bool is_part = false;    ///< It is no snapshot, but a part that the state machine has ordered itself.
+  log_offsets offsets = {};
 };
 
 /// The view. `index` is the last entry in it. None, if a snapshot took the state's place before its turn came.
@@ -95,6 +97,7 @@ struct state_view_taken {
   std::string agenda = {}; ///< Encoded. Empty if the state machine has none.
   bool omits_state = false; ///< The view is empty. The state machine has the state durably on its own disk.
   std::vector<std::uint64_t> layout = {};
+  log_offsets offsets = {};
 };
 
 /// A view is to become a snapshot.

@@ -30,6 +30,8 @@ constexpr std::string_view founding_format = "2";
 constexpr std::string_view members_format = "3";
 /// Of a directory that has promised a feature level, whose entries older programs would take for damage.
 constexpr std::string_view level_format = "4";
+/// Of a directory whose effects have an id floor, which needs no feature level.
+constexpr std::string_view id_floor_format = "5";
 constexpr std::size_t longest_cluster_name = 128;
 
 std::string list_of(const std::vector<peer_id>& members) {
@@ -62,7 +64,8 @@ std::string encode(const data_directory::content& content) {
   std::string text{first_line};
   const bool has_changed = content.changed_members.version > 0;
   const bool has_promise = content.promised_level > 1;
-  text += has_promise ? level_format
+  text += content.has_id_floor ? id_floor_format
+      : has_promise   ? level_format
       : has_changed   ? members_format
                       : content.founding == founding_step::fresh ? format : founding_format;
   text += "\ncluster=" + content.cluster + "\nnode=" + std::to_string(content.node.value()) + "\nuuid="
@@ -78,6 +81,8 @@ std::string encode(const data_directory::content& content) {
     text += "ticket=" + to_hex(content.ticket) + "\n";
   if (has_promise)
     text += "level=" + std::to_string(content.promised_level) + "\n";
+  if (content.has_id_floor)
+    text += "id-floor=yes\n";
   for (const auto& [peer, disk] : content.peers)
     text += "peer=" + std::to_string(peer.value()) + ":" + in_words(disk) + "\n";
   char checksum[9];
@@ -141,6 +146,10 @@ bool take_line(data_directory::content& content, std::string_view key, std::stri
     content.promised_level = static_cast<feature_level>(parse_number(value).value_or(0));
     return true;
   }
+  if (key == "id-floor") {
+    content.has_id_floor = value == "yes";
+    return content.has_id_floor;
+  }
   if (key == "log") {
     content.has_log = value == "made";
     return content.has_log;
@@ -178,7 +187,8 @@ bool is_known_format(std::string_view text) {
   const auto line = text.substr(0, text.find('\n'));
   return text.size() > line.size() && line.starts_with(first_line)
       && (line.substr(first_line.size()) == format || line.substr(first_line.size()) == founding_format
-          || line.substr(first_line.size()) == members_format || line.substr(first_line.size()) == level_format);
+          || line.substr(first_line.size()) == members_format || line.substr(first_line.size()) == level_format
+          || line.substr(first_line.size()) == id_floor_format);
 }
 
 /// Returns nothing unless the text is exactly what `encode` writes. In the reserved block, zeros follow up to its end.
@@ -430,6 +440,11 @@ void data_directory::remember_promise(feature_level level) {
     content_.promised_level = before;
     throw;
   }
+}
+
+void data_directory::remember_id_floor() {
+  content_.has_id_floor = true;
+  save();
 }
 
 void data_directory::remember_refusal() {

@@ -20,10 +20,11 @@
 ///     configuration=HEX           (the newest committed one that is known: messages/membership.hpp)
 ///     ticket=HEX                  (its secret, until that names this disk)
 ///     level=N                     (the promised feature level, from 2 on)
+///     id-floor=yes                (a restore or a recovery has written an entry of kind `id_floor`)
 ///     peer=ID:UUID:BOOT:START_ID:REFUSED   (none or more; without those at the end that were never noted)
 ///     checksum=HHHHHHHH           (CRC-32C of all lines above, hexadecimal)
 ///
-/// With a line `level` the first line says format 4.
+/// With a line `id-floor` the first line says format 5. Otherwise, with a line `level`, it says format 4.
 /// Otherwise, with a line `configuration`, it says format 3. `members` are that configuration's voters.
 /// With a line `founding` it says format 2. Without that line, a vote in the log means that an older release founded
 /// the cluster. With neither line nor vote, the node is fresh.
@@ -133,6 +134,9 @@ public:
   /// Records a promise; durable on return. Older programs then refuse the directory. A promise never falls.
   void remember_promise(feature_level level);
 
+  /// Records that the log has an entry of kind `id_floor`; durable on return. Older programs then refuse the directory.
+  void remember_id_floor();
+
   /// What to write into the files below.
   [[nodiscard]] disk_identity identity() const {
     return {uuid_of_name(content_.cluster), content_.disk, content_.node};
@@ -155,6 +159,7 @@ public:
     membership changed_members = {};
     std::string ticket = {};
     feature_level promised_level = 1;
+    bool has_id_floor = false;
   };
 
   /// Reads the identity of the directory at `path`, and nothing else; no lock, no change. Nothing if there is none.

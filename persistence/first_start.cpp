@@ -21,7 +21,7 @@ void check_first_start(file_system& files, const std::string& directory, const s
                               + std::to_string(id.value())
                               + ", which is no member of it. Each restore makes a separate cluster. Either restore "
                                 "once, with one new --data DIR for each member; or name only this cluster's members "
-                                "in --peers, and add the others with troupe member add",
+                                "in --peers for this first start, and add the others with troupe member add",
                           damage::none};
 }
 

@@ -17,9 +17,10 @@ namespace drafting {
 
 namespace {
 
-/// Writes a log that has only this snapshot.
+/// Writes a log that has only this snapshot, and perhaps an id floor.
 void write_first_snapshot(file_system& files, const std::string& directory, const disk_identity& owner,
-                          const snapshot_mark& mark, chunk_source& content) {
+                          const snapshot_mark& mark, chunk_source& content,
+                          const std::optional<entry_batch>& id_floor) {
   log_storage log{files, directory + "/log", {std::size_t{16} << 20, false, owner}};
   const auto sink = log.plan_snapshot(group_id{}, mark)();
   for (auto chunk = content.next_chunk(); !chunk.empty(); chunk = content.next_chunk())
@@ -27,18 +28,23 @@ void write_first_snapshot(file_system& files, const std::string& directory, cons
   sink->finish();
   log_write first{group_id{}, hard_state{mark.at.term, nobody}, std::nullopt, {}};
   first.start = {mark.at, mark.time, mark.at.index};
+  std::vector writes{first};
+  if (id_floor)
+    writes.push_back({group_id{}, hard_state{id_floor->term(), nobody}, std::nullopt, {*id_floor}});
   bool is_done = false;
-  log.submit({first}, [&is_done] { is_done = true; });
+  log.submit(std::move(writes), [&is_done] { is_done = true; });
   if (!is_done)
     throw io_error{"write all data to", directory, ENOSPC};
 }
 
-/// All that is written before a member has its identity.
-std::vector<std::string> draft_parts(const std::string& directory) {
-  return {draft_in(directory), directory + "/log", restored_mark(directory)};
-}
-
 } // namespace
+
+std::vector<std::string> draft_parts(const std::string& directory) {
+  std::vector parts{draft_in(directory), directory + "/log", restored_mark(directory)};
+  for (const auto* name : program_records)
+    parts.push_back(directory + name);
+  return parts;
+}
 
 std::string draft_in(const std::string& directory) {
   return directory + "/unfinished";
@@ -108,7 +114,8 @@ std::optional<std::string> why_not_new(file_system& files, const std::string& di
 
 void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
                        const snapshot_mark& mark, feature_level level,
-                       const std::function<std::unique_ptr<chunk_source>()>& content) {
+                       const std::function<std::unique_ptr<chunk_source>()>& content,
+                       const std::optional<entry_batch>& id_floor) {
   using namespace drafting;
   const auto disks = draw_disks(members);
   std::map<peer_id, std::string> begun;
@@ -118,7 +125,9 @@ void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>&
       auto& draft = drafts.emplace_back(files, draft_in(directory), cluster, id, ids_of(disks), disks.at(id));
       begun.emplace(id, directory);
       draft.remember_promise(level);
-      write_first_snapshot(files, directory, draft.identity(), mark, *content());
+      if (id_floor)
+        draft.remember_id_floor();
+      write_first_snapshot(files, directory, draft.identity(), mark, *content(), id_floor);
       replace_durably(files, restored_mark(directory), "no node has started here yet\n");
       remember_founding(draft, disks);
       for (const auto& part : draft_parts(directory))

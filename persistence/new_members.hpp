@@ -8,6 +8,7 @@
 #include "troupe/state_machine.hpp"
 #include "troupe/storage.hpp"
 
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
@@ -22,15 +23,22 @@ namespace troupe {
 
 /// Founds a cluster whose state is a snapshot. `members` has the directory of each, and `content` is called for each.
 /// No node starts on any directory until the data of all are durable. Each is marked for `check_first_start`.
+/// `id_floor` is the `id_floor_entry` that follows the snapshot, if the program may emit effects.
 void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
                        const snapshot_mark& mark, feature_level level,
-                       const std::function<std::unique_ptr<chunk_source>()>& content);
+                       const std::function<std::unique_ptr<chunk_source>()>& content,
+                       const std::optional<entry_batch>& id_floor = {});
 
 /// The steps that `found_on_snapshot` shares with a recovery.
 namespace drafting {
 
+/// The files of a data directory that describe its program. A recovery copies them.
+inline constexpr std::array program_records{"/interface", "/layout", "/message-layout"};
+
 /// Returns where a member's identity lies until its data are complete. No node starts without an identity.
 [[nodiscard]] std::string draft_in(const std::string& directory);
+/// Returns all that may be written before a member has its identity.
+[[nodiscard]] std::vector<std::string> draft_parts(const std::string& directory);
 /// Gives what root creates to the owner of `model`, whose node has to read it.
 void give_to_owner_of(const std::string& model, const std::string& path);
 /// Returns a new random disk id for each member.

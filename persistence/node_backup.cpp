@@ -97,10 +97,13 @@ log_index restore_node_backup(file_system& files, const std::string& path,
     head.members.incoming.push_back(each.first);
   head.changed_members.reset();
   head.sessions = {};
-  found_on_snapshot(files, members, cluster, source->mark(), head.level, [&] {
+  const auto content = [&] {
     return std::make_unique<snapshot_content>(encode(head), std::make_shared<snapshot_state>(source));
-  });
-  return source->mark().at.index;
+  };
+  const auto& mark = source->mark();
+  found_on_snapshot(files, members, cluster, mark, head.level, content,
+                    id_floor_entry(mark.at, mark.time, system_time()));
+  return mark.at.index;
 }
 
 } // namespace troupe

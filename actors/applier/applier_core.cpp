@@ -39,6 +39,7 @@ applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_m
   timed_ = resumed();
   level_ = on_disk_->start().level;
   sessions_ = on_disk_->start().sessions;
+  offsets_ = on_disk_->start().offsets;
 }
 
 void applier_core::report_progress(duration goal) {
@@ -151,17 +152,19 @@ void applier_core::skip_resumed(entries& batch) {
 }
 
 void applier_core::store_checkpoint(bool must_sync) {
-  on_disk_->store(*machine_, {{applied_term_, applied_}, level_, sessions_}, must_sync);
+  on_disk_->store(*machine_, {{applied_term_, applied_}, level_, sessions_, offsets_}, must_sync);
 }
 
 // Time rises only where a leader's batch begins. So timers fire at the same index, however the batches were cut.
+// No timer fires before an id floor: its effects would get ids that the old cluster may have used.
 void applier_core::pass_time(const entries& batch) {
   if (agenda_ == nullptr || (TROUPE_MUTANT(command_overtakes_timer) && !batch.is_done()))
     return;
   const auto next = batch.is_done() ? batch.last() : batch.next_index();
   for (timed_ = std::max(timed_, batch.batches().front().first().before()); timed_ < next;) {
     const auto& stamped = batch.batch_of(timed_.next());
-    fire_timers(*machine_, *agenda_, at_level({timed_.next(), stamped.term(), stamped.leader_time(), 0, {}}, level_));
+    if ((*stamped.begin()).kind != entry_kind::id_floor)
+      fire_timers(*machine_, *agenda_, at_level({timed_.next(), stamped.term(), stamped.leader_time(), 0, {}}, level_));
     timed_ = stamped.last();
   }
 }
@@ -226,6 +229,8 @@ void applier_core::execute(const entry_view& entry) {
     raise_level(entry);
   else if (entry.kind == entry_kind::time_offset)
     set_time_back(entry);
+  else if (entry.kind == entry_kind::clock_offset || entry.kind == entry_kind::id_floor)
+    set_offset(entry);
   else if (entry.kind == entry_kind::piece && service_) // A batch shares the log's bytes, so it cannot join pieces.
     fail("entry " + text(entry.index) + " is a piece of a command, which only a state machine can receive");
   else if (entry.kind == entry_kind::piece)
@@ -303,6 +308,20 @@ void applier_core::set_time_back(const entry_view& entry) {
     machine_->set_time_back(place_of(entry), *offset);
 }
 
+void applier_core::set_offset(const entry_view& entry) {
+  const auto value = decode_offset(entry.content);
+  if (!value) {
+    fail("entry " + text(entry.index) + " holds an offset that this program cannot read. Run a newer release");
+  } else if (entry.kind == entry_kind::clock_offset) {
+    offsets_.clock = offsets_.clock.value_or(*value);
+  } else {
+    const auto last_effect = agenda_ != nullptr ? agenda_->last_effect() : 0;
+    offsets_.id_floor = raised_id_floor(std::max(offsets_.id_floor, last_effect), *value);
+    if (agenda_ != nullptr)
+      agenda_->set_id_floor(offsets_.id_floor);
+  }
+}
+
 void applier_core::handle(service_done) {
   waits_for_ = wait::nothing;
   service_->note_handled(now_);
@@ -355,7 +374,9 @@ void applier_core::finish_front() {
 }
 
 applied applier_core::report_applied(std::size_t bytes) const {
-  return {group_, applied_, bytes, hashes_.newest(), level_, machine_->time_offset(), report_agenda()};
+  applied report{group_, applied_, bytes, hashes_.newest(), level_, machine_->time_offset(), report_agenda()};
+  report.clock_offset = offsets_.clock;
+  return report;
 }
 
 std::shared_ptr<const agenda_report> applier_core::report_agenda() const {
@@ -539,7 +560,8 @@ void applier_core::advance(take_state_view request) {
              sessions_,
              agenda_ != nullptr ? agenda_->encode() : "",
              request.omits_state,
-             machine_->saved_layout(version_in(level_))};
+             machine_->saved_layout(version_in(level_)),
+             offsets_};
   }
   out_.to_peer.emplace_back(std::move(taken));
   work_.pop_front();
@@ -559,7 +581,7 @@ void applier_core::advance(const load_snapshot& request) {
     out_.build = {group_, request.what, machine_};
     return;
   }
-  auto loaded = load_agenda(std::exchange(built_.agenda, {}), agenda_ != nullptr);
+  auto loaded = load_agenda(std::exchange(built_.agenda, {}), built_.offsets.id_floor, agenda_ != nullptr);
   if (!TROUPE_MUTANT(ignores_failed_restore))
     built_.state->take_place();
   if (agenda_ != nullptr)
@@ -569,6 +591,7 @@ void applier_core::advance(const load_snapshot& request) {
   out_.old_state = std::exchange(built_.state, nullptr);
   level_ = built_.level;
   sessions_ = std::move(built_.sessions);
+  offsets_ = built_.offsets;
   if (machine_->measure_state().bytes > 0) // The log after the snapshot may delete it all before the next visit.
     state_bytes_ = request.what.size_bytes;
   pieces_ = {};

@@ -160,6 +160,7 @@ private:
   void acknowledge_effects(const entry_view& entry);
   void raise_level(const entry_view& entry);
   void set_time_back(const entry_view& entry);
+  void set_offset(const entry_view& entry);
   void fail(std::string why);
   void deliver(service_delivery next);
   void deliver_gathered();
@@ -180,6 +181,7 @@ private:
   std::optional<checkpoints> on_disk_;
   versioned_level level_ = 1; ///< In force after the last entry that was executed.
   session_table sessions_;
+  log_offsets offsets_;
   command_pieces pieces_; ///< No snapshot or checkpoint is taken while there are any.
   awaited_commands own_;
   std::optional<speculative_state> speculative_; ///< Set only at a leader that has just evaluated requests.

@@ -1,6 +1,8 @@
 // `state_checkpoint::node_state` (little-endian):
 //
 //     u8 version (1) | u64 index | u64 term | u32 level | u32 bytes | sessions | agenda | u32 CRC-32C of all before
+//
+// With a clock offset or an id floor the version is 2, and both follow the level (messages/log_offsets.hpp).
 #include "actors/applier/checkpoints.hpp"
 
 #include "actors/applier/timers.hpp"
@@ -13,6 +15,7 @@
 namespace troupe {
 
 constexpr std::uint8_t checkpoint_version = 1;
+constexpr std::uint8_t version_with_offsets = 2;
 
 std::optional<checkpoints> checkpoints::resume(state_machine& machine, versioned_level supported) {
   const auto stored = machine.stored_checkpoint();
@@ -30,9 +33,11 @@ std::optional<checkpoints> checkpoints::resume(state_machine& machine, versioned
   start.at.index = log_index{in.take<std::uint64_t>()};
   start.at.term = term_number{in.take<std::uint64_t>()};
   start.level = in.take<versioned_level>();
+  if (version == version_with_offsets)
+    start.offsets = take_offsets(in);
   auto sessions = session_table::decode(in.take_bytes(in.take<std::uint32_t>()));
   const bool is_intact = wire_reader{bytes.substr(checked.size())}.take<std::uint32_t>() == crc32c(checked);
-  if (is_intact && version > checkpoint_version)
+  if (is_intact && version > version_with_offsets)
     throw std::runtime_error{its + "has a format that this program cannot read. Run a newer release"};
   if (!is_intact || !in.sound() || !sessions || start.at.index != stored->index)
     throw std::runtime_error{its + "is damaged. stored_checkpoint must return exactly what store_checkpoint got"};
@@ -40,7 +45,7 @@ std::optional<checkpoints> checkpoints::resume(state_machine& machine, versioned
     throw std::runtime_error{its + unsupported_level(start.level, supported)};
   start.sessions = *std::move(sessions);
   auto* its_agenda = machine.effects_and_timers();
-  auto loaded = load_agenda(in.take_bytes(in.left()), its_agenda != nullptr);
+  auto loaded = load_agenda(in.take_bytes(in.left()), start.offsets.id_floor, its_agenda != nullptr);
   if (its_agenda != nullptr)
     *its_agenda = std::move(loaded);
   return made;
@@ -57,7 +62,11 @@ void checkpoints::store(state_machine& machine, const applier_state& present, bo
   state_checkpoint made{present.at.index, {}};
   const auto sessions = present.sessions.encode();
   wire_writer out{made.node_state};
-  out.put(checkpoint_version).put(present.at.index.value()).put(present.at.term.value()).put(present.level);
+  const bool has_offsets = present.offsets != log_offsets{};
+  out.put(has_offsets ? version_with_offsets : checkpoint_version);
+  out.put(present.at.index.value()).put(present.at.term.value()).put(present.level);
+  if (has_offsets)
+    put_offsets(made.node_state, present.offsets);
   out.put(static_cast<std::uint32_t>(sessions.size()));
   made.node_state += sessions;
   if (const auto* its_agenda = machine.effects_and_timers())

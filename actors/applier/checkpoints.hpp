@@ -2,6 +2,7 @@
 /// The node's side of a state machine on disk (docs/decisions/0028-state-on-disk.md).
 #pragma once
 
+#include "messages/log_offsets.hpp"
 #include "messages/node_sessions.hpp"
 #include "messages/program_version.hpp"
 #include "troupe/state_machine.hpp"
@@ -13,6 +14,7 @@ struct applier_state {
   log_position at;
   versioned_level level = 1;
   session_table sessions = {};
+  log_offsets offsets = {};
 };
 
 /// Reads a state machine's checkpoint, and decides when it stores the next one.

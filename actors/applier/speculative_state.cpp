@@ -5,6 +5,7 @@
 #include "messages/allocation_meter.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/fork_abandoned.hpp"
+#include "messages/log_offsets.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
 
@@ -136,6 +137,12 @@ command speculative_state::reach(const entry_view& entry, term_number term, std:
 
 // The applier stops at an entry that it cannot read, so the fork may ignore it.
 std::optional<command> speculative_state::admit(const entry_view& entry, term_number term, std::int64_t time) {
+  if (entry.kind == entry_kind::id_floor) { // No timer fires before it, as at the applier.
+    if (auto* own = fork_->effects_and_timers())
+      own->set_id_floor(
+          raised_id_floor(std::max(own->id_floor(), own->last_effect()), decode_offset(entry.content).value_or(0)));
+    return std::nullopt;
+  }
   auto one = reach(entry, term, time);
   if (entry.kind == entry_kind::command) {
     const auto next = sessions_.judge(term);

@@ -1,6 +1,7 @@
 #include "actors/members/change.hpp"
 
 #include "actors/peer/quorum.hpp"
+#include "actors/shell_word.hpp"
 #include "messages/phrases.hpp"
 #include "messages/wire.hpp"
 
@@ -160,6 +161,21 @@ std::string why_too_old(const membership& present, const std::set<peer_id>& too_
           + " is too old to change members, or has not been heard since this node started; upgrade and start it, or "
             "remove it";
   return {};
+}
+
+std::string why_not_grow(peer_id self, const membership& present, const change_request& request) {
+  const auto is_other = [&](const auto& each) { return each.first != self && !each.second.is_invited(); };
+  if (request.what != goal::add || std::ranges::any_of(present.members, is_other))
+    return {};
+  const auto step = plan_change(present, request);
+  if (step.what != change_step::kind::next) // Another refusal comes first.
+    return {};
+  std::string peers;
+  for (const auto& [id, one] : step.members.members)
+    peers += (peers.empty() ? "" : ",") + std::to_string(id.value()) + '=' + one.address;
+  return "--peers names only " + node_name(self)
+      + ", so an empty disk there would found a second cluster. Restart it on " + "its data directory with --peers "
+      + shell_word(peers) + " and add " + node_name(request.id) + " again";
 }
 
 std::string encode(const change_request& request) {

@@ -66,6 +66,10 @@ struct change_step {
 [[nodiscard]] std::string why_too_old(const membership& present, const std::set<peer_id>& too_old,
                                       const change_request& request);
 
+/// Returns why the node `self`, whose settings name only itself, refuses this request. Empty if it does not.
+/// As the only member it refuses to add another: with those settings, an empty disk would found a second cluster.
+[[nodiscard]] std::string why_not_grow(peer_id self, const membership& present, const change_request& request);
+
 /// Between the node that was asked and the leader.
 [[nodiscard]] std::string encode(const change_request& request);
 [[nodiscard]] std::optional<change_request> decode_change_request(std::string_view bytes);

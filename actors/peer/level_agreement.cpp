@@ -35,7 +35,7 @@ level_agreement::level_agreement(peer_id self, const level_options& options)
     : self_{self}, state_{options.detected, options.own}, wanted_{options.wanted}, founding_{options.is_founder
                                                                                                  ? options.own.supported
                                                                                                  : 1},
-      promised_at_start_{options.own.promised}, promising_{options.own.promised} {}
+      unasked_{options.unasked}, promised_at_start_{options.own.promised}, promising_{options.own.promised} {}
 
 // Reports come over two links, so an older one may arrive last.
 void level_agreement::handle(const level_report& report, const context&) {
@@ -46,7 +46,7 @@ void level_agreement::handle(const level_report& report, const context&) {
   if (covers(state_.own.supported, promised))
     to_copy_ = higher_of(to_copy_, promised);
   if (!covers(report.levels.supported, founding_))
-    founding_ = lower_of(founding_, highest_unasked_level);
+    founding_ = lower_of(founding_, unasked_);
 }
 
 void level_agreement::handle(level_promised durable, const context&) {

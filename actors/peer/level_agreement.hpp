@@ -97,6 +97,7 @@ private:
   level_state state_;
   versioned_level wanted_;
   versioned_level founding_; ///< Wanted as a founder.
+  feature_level unasked_;
   versioned_level promised_at_start_;
   versioned_level promising_;   ///< The highest promise that is durable or on its way to the disk.
   versioned_level to_copy_ = 1; ///< The highest supported level that is applied, or that another node has promised.

@@ -19,10 +19,9 @@ const member_clocks::reading* member_clocks::find(peer_id id, instant now) const
 }
 
 std::optional<clock_range> member_clocks::of(peer_id id, instant now) const {
-  if (id == self_)
-    return own_;
-  const auto* found = find(id, now);
-  return found != nullptr ? found->range : std::nullopt;
+  const auto* found = id == self_ ? nullptr : find(id, now);
+  const auto range = id == self_ ? std::optional{own_} : found != nullptr ? found->range : std::nullopt;
+  return range ? std::optional{clock_range{range->least + shift_, range->most + shift_}} : std::nullopt;
 }
 
 bool member_clocks::has_only_own(instant now) const {
@@ -33,7 +32,7 @@ bool member_clocks::has_only_own(instant now) const {
 
 std::optional<clock_range> member_clocks::agreed(const configuration& members, instant now) const {
   if (has_only_own(now))
-    return own_;
+    return of(self_, now);
   const auto has_quorum = [&](peer_id anchor) {
     const auto centre = of(anchor, now);
     return centre && is_quorum(members, [&](peer_id id) {
@@ -47,6 +46,12 @@ std::optional<clock_range> member_clocks::agreed(const configuration& members, i
   const auto range_of = [&](peer_id id) { return of(id, now).value_or(clock_range{-any, any}); };
   return clock_range{quorum_value(members, [&](peer_id id) { return range_of(id).least; }),
                      -quorum_value(members, [&](peer_id id) { return -range_of(id).most; })};
+}
+
+std::optional<std::int64_t> member_clocks::reached(const configuration& members, instant now) const {
+  constexpr auto unknown = std::numeric_limits<std::int64_t>::min();
+  const auto time = quorum_value(members, [&](peer_id id) { return of(id, now).value_or(clock_range{unknown}).least; });
+  return time != unknown ? std::optional{time} : std::nullopt;
 }
 
 bool member_clocks::is_complete(const configuration& members, instant now) const {

@@ -42,12 +42,19 @@ public:
   /// Records a member's wall clock, read between `asked_at` and `now`. `wall` is 0 if its reply had no clock.
   void note(peer_id id, std::int64_t wall, instant asked_at, instant now);
 
-  [[nodiscard]] std::int64_t own() const { return own_.least; }
+  /// From now on all clocks count as that many microseconds later. See `log_offsets::clock`.
+  void set_shift(std::int64_t shift) { shift_ = shift; }
+  [[nodiscard]] std::int64_t shift() const { return shift_; }
+
+  [[nodiscard]] std::int64_t own() const { return own_.least + shift_; }
   /// Returns nothing if the member has not reported a clock recently.
   [[nodiscard]] std::optional<clock_range> of(peer_id id, instant now) const;
   /// Returns the range that holds a majority's time, if a majority's clocks agree. A majority has reached `least`, and
   /// a majority has not passed `most`. If the others reply without clocks, this peer's clock is that time.
   [[nodiscard]] std::optional<clock_range> agreed(const configuration& members, instant now) const;
+  /// Returns the time that a majority has certainly reached, whether or not its clocks agree. Nothing if too few have
+  /// reported a clock recently.
+  [[nodiscard]] std::optional<std::int64_t> reached(const configuration& members, instant now) const;
   /// Returns whether every voter has replied recently.
   [[nodiscard]] bool is_complete(const configuration& members, instant now) const;
 
@@ -63,6 +70,7 @@ private:
   peer_id self_;
   duration max_age_;
   clock_range own_;
+  std::int64_t shift_ = 0;
   std::map<peer_id, reading> readings_;
 };
 

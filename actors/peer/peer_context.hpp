@@ -84,7 +84,8 @@ struct peer_context {
   [[nodiscard]] std::int64_t log_time() const {
     const auto& clock = state.clock;
     const auto time = clock.stamp(state.log.last_time(), now);
-    return clock.has_wall() && !clock.base() ? std::max(time, state.wall_time + clock.offset()) : time;
+    const bool is_unset = !clock.base() && clock.follows_wall(state.log.last_time());
+    return is_unset ? std::max(time, state.wall_time + clock.clocks.shift() + clock.offset()) : time;
   }
 
   [[nodiscard]] apply_progress own_progress() const { return {state.backlog.waited(now), state.applied_at}; }

@@ -11,9 +11,9 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
     : raft_{parts.self, parts.group, parts.members, parts.recovered, parts.options}, peer_{raft_, state_, now},
       session_{peer_, requests_, parts.session}, snapshots_{peer_, parts.recovered, parts.has_state_views,
                                                             parts.snapshots_shorten_replay},
-      hashes_{parts.options, parts.is_state_hashed}, levels_{parts.self, parts.levels},
-      session_start_{session_.exists() ? parts.levels.own.promised : 1, parts.recovered,
-                     parts.options.times.election_timeout_max} {
+      hashes_{parts.options, parts.is_state_hashed}, is_named_alone_{parts.is_named_alone},
+      levels_{parts.self, parts.levels}, session_start_{session_.exists() ? parts.levels.own.promised : 1,
+                                                        parts.recovered, parts.options.times.election_timeout_max} {
   if (session_start_.present() == session_start::phase::unknown)
     requests_.delay_commands();
   peer_.machine = parts.machine;
@@ -25,6 +25,8 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
   raft_.set_levels(levels_.state());
   if (has_feature(parts.levels.own.promised, feature::time_set_back))
     raft_.expect_time_offset();
+  if (parts.keeps_elapsed_time)
+    raft_.keep_elapsed_time();
 }
 
 void peer_core::pass_on(raft_output& out) {
@@ -293,6 +295,8 @@ void peer_core::handle(const ticket_shown& joiner) {
 void peer_core::handle(change_asked&& asked) {
   if (const auto at_once = answer_without_leader(asked.request, state_.self, state_.leader, state_.history))
     return peer_.emit(change_ended{asked.asker, *at_once});
+  if (auto why = is_named_alone_ ? why_not_grow(state_.self, state_.history.latest(), asked.request) : ""; !why.empty())
+    return peer_.emit(change_ended{asked.asker, {{change_result::kind::not_done, std::move(why)}}});
   asked.request.index = state_.commit;
   // A caller that waits for members needs an early reply that names the lagging one.
   const bool only_waits = asked.request.what == change_request::kind::catch_up;
@@ -394,6 +398,8 @@ void peer_core::handle(applied report) {
     raft_.note_apply_progress(peer_.now);
   const auto level = std::max(level_in(report.level), levels().in_force); // A data group's level is in no entry.
   raft_.set_applied(report.up_to, has_feature(level, feature::time_set_back) ? report.time_offset : std::nullopt);
+  if (report.clock_offset)
+    raft_.set_clock_offset(*report.clock_offset);
   agenda_.handle(report);
   feed_.handle(report);
   snapshots_.handle(report);

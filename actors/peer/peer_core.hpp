@@ -32,6 +32,8 @@ struct peer_core_parts {
   bool are_commands_resent = false;           ///< All senders try again after `no_leader`, as the routers of shards do.
   std::function<bool()> is_service_busy = {}; ///< Whether a service has work of any kind. Empty without a service.
   std::shared_ptr<const finished_index> finished = {}; ///< How far the applier has come within its work. May be null.
+  bool keeps_elapsed_time = false;                     ///< See `log_clock::keep_elapsed_time`.
+  bool is_named_alone = false; ///< Its node's settings name no other member, so an empty disk would found a cluster.
 };
 
 /// That member is reached at a new address. The peer ignores members that have none.
@@ -200,6 +202,7 @@ private:
 
   hash_schedule hashes_;
 
+  bool is_named_alone_;
   pending_changes changes_;
   /// An asker's forwards have this number plus its count.
   std::uint64_t change_numbers_ = requests_.start_of(number_range::changes_of_members);

@@ -41,6 +41,9 @@ public:
   }
   /// See `log_clock::expect_offset`.
   void expect_time_offset() { peer_.clock.expect_offset(); }
+  /// See `log_clock` for these two.
+  void keep_elapsed_time() { peer_.clock.keep_elapsed_time(); }
+  void set_clock_offset(std::int64_t offset) { peer_.clock.note_clock_offset(offset); }
   /// Sets the feature levels, which read leases depend on. The first call comes before `raft_event::begin`.
   void set_levels(const level_state& levels) { peer_.levels = levels; }
   /// Notes that the state machine has applied the log up to `index`.

@@ -1,6 +1,8 @@
 #include "actors/peer/time_keeper.hpp"
 
 #include "messages/application.hpp"
+#include "messages/features.hpp"
+#include "messages/log_offsets.hpp"
 #include "messages/single_entry.hpp"
 
 #include <algorithm>
@@ -18,7 +20,7 @@ leader_times follower_clock::times(std::optional<instant> confirmed_at) const {
 }
 
 time_keeper::time_keeper(raft_state& peer, leader_log& log) : peer_{peer}, log_{log} {
-  peer_.clock.begin_term(peer_.log.last_time(), peer_.now);
+  peer_.clock.begin_term(peer_.log.last_time(), peer_.now, before_term_ == log_index{});
 }
 
 // Commands wait while the time is set back: a deadline by the right time would have passed at once.
@@ -27,7 +29,15 @@ bool time_keeper::keep(bool may_append) {
     return false;
   const bool knows_offset = peer_.applied > before_term_ || !peer_.options.term_start_no_op;
   const bool may_wait = peer_.now < began_at_ + peer_.options.times.heartbeat;
-  const auto time = peer_.clock.step({peer_.members(), peer_.log.last_time(), knows_offset, may_wait}, peer_.now);
+  const bool may_have_clock_offset = has_feature(level_in(peer_.levels.own.promised), feature::clock_offsets);
+  // Without the entry that opens a term, a later leader could not wait until it has applied the clock offset.
+  const bool may_add_clock_offset =
+      may_append && has_feature(peer_.levels.in_force, feature::clock_offsets) && peer_.options.term_start_no_op;
+  const auto time = peer_.clock.step(
+      {peer_.members(), peer_.log.last_time(), knows_offset, may_wait, may_have_clock_offset, may_add_clock_offset},
+      peer_.now);
+  if (time.clock_offset)
+    log_.append(single_entry(entry_kind::clock_offset, encode_offset(*time.clock_offset)));
   if (!time.offset || !may_append)
     return time.is_set;
   set_back(*time.offset);

@@ -1,5 +1,4 @@
 // What troupe/replicated.hpp needs of the library.
-#include "messages/features.hpp"
 #include "messages/text.hpp"
 #include "troupe/replicated.hpp"
 
@@ -42,15 +41,6 @@ void throw_unreadable(const std::string& what, const std::exception& why) {
   throw std::runtime_error{what + " does not fit its type in this program (" + why.what()
                            + "). Run a program whose inspect has the former fields. Other fields need a new tag, or a "
                              "state_version with a conversion"};
-}
-
-node_config for_replicated_actor(node_config config) {
-  config.max_feature_level = std::max<feature_level>(config.max_feature_level, feature::node_sessions);
-  if (!config.options.wall_clock)
-    config.options.wall_clock = [] {
-      return std::chrono::system_clock::now().time_since_epoch() / std::chrono::microseconds{1};
-    };
-  return config;
 }
 
 } // namespace troupe::typed_parts

@@ -55,7 +55,6 @@ int main(int argc, char** argv) try {
   config.data_directory = argv[2];
   for (int i = 3; i < argc; ++i)
     config.peers[troupe::peer_id(i - 2)] = argv[i];
-  config.max_feature_level = 6;
 
   caf::init_global_meta_objects<caf::id_block::accounts>();
   caf::core::init_global_meta_objects();

@@ -19,14 +19,12 @@ constexpr auto print_ended_lease = [](std::uint64_t id, const lease_ended& m) {
 
 #ifdef LOCKS_VERSION_1
 using locks = locks_1;
-constexpr troupe::feature_level feature_level = 2;
 
 troupe::effect_receiver_of<locks>::behavior_type print_effects() {
   return {print_ended_lease};
 }
 #else
 using locks = locks_2;
-constexpr troupe::feature_level feature_level = 3; // For versions and monitors.
 
 troupe::effect_receiver_of<locks>::behavior_type print_effects() {
   return {print_ended_lease, [](std::uint64_t id, const holder_exited& m) {
@@ -97,7 +95,6 @@ int main(int argc, char** argv) try {
   config.segment_bytes = std::size_t{1} << 20;
   config.options.snapshots.log_entries = 500; // The state is small, so snapshots and hashes are cheap.
   config.options.state_hash_entries = 100;
-  config.max_feature_level = feature_level;
   config.reads = {troupe::read_policy::kind::local};
   if (const auto* ticket = std::getenv("LOCKS_TICKET"))
     config.ticket = ticket;

@@ -5,6 +5,7 @@
 
 #include <troupe/replicated.hpp>
 
+#include <algorithm>
 #include <map>
 
 struct locks_1 {
@@ -23,10 +24,12 @@ struct locks_1 {
   using context = troupe::handler_context<locks_1>;
 
   caf::expected<std::uint64_t> handle(const acquire& m, context& with) {
-    const auto [found, is_new] = held.try_emplace(m.name, lock{m.owner, last_token + 1});
+    const auto next_token = std::max(last_token, with.id_floor()) + 1; // It rises across a restore, too.
+    const auto [found, is_new] = held.try_emplace(m.name, lock{m.owner, next_token});
     if (found->second.owner != m.owner)
       return troupe::compat::make_error(1, lock_is_held, found->second.owner);
-    last_token += is_new ? 1 : 0;
+    if (is_new)
+      last_token = next_token;
     with.set_timer(m.name, std::chrono::milliseconds{m.lease_ms}, expire{m.name});
     return found->second.token;
   }

@@ -45,8 +45,10 @@ struct locks_2 {
       return refused;
     with.set_timer(m.name, lease, expire{m.name});
     auto& taken = held[m.name];
-    if (taken.leases++ == 0)
-      taken = {m.owner, ++last_token, 1};
+    if (taken.leases++ == 0) {
+      last_token = std::max(last_token, with.id_floor()) + 1; // It rises across a restore, too.
+      taken = {m.owner, last_token, 1};
+    }
     return taken.token;
   }
 

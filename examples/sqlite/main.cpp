@@ -19,7 +19,6 @@ int main(int argc, char** argv) try {
   for (int i = 3; i < argc; ++i)
     config.peers[troupe::peer_id(i - 2)] = argv[i];
   config.cluster = "sqlite";
-  config.max_feature_level = 2;                  // Commands survive a failover, and run once.
   config.applier = troupe::applier_mode::thread; // SQLite waits for the disk.
   // These are tiny, so that a short trial shows compaction and copies. Real use wants the defaults.
   config.segment_bytes = std::size_t{1} << 20;

@@ -20,7 +20,8 @@ namespace troupe {
 
 /// A message for the outside, emitted by a committed command.
 struct effect {
-  std::uint64_t id = 0; ///< Counts from 1 without gaps, and is equal on all nodes. A repeat has the same id.
+  /// Counts from 1, and is equal on all nodes. A repeat has the same id. See `agenda::id_floor` for the only gaps.
+  std::uint64_t id = 0;
   shared_bytes content;
 };
 
@@ -54,6 +55,9 @@ public:
   [[nodiscard]] const std::map<std::string, timer, std::less<>>& timers() const { return timers_; }
   /// Returns the id of the last effect ever emitted, or 0.
   [[nodiscard]] std::uint64_t last_effect() const { return last_effect_; }
+  /// Returns 0 until the cluster is restored or recovered. New effects then get ids above this number.
+  /// It is the time of that restore in microseconds since 1970, so no counter of the old cluster has reached it.
+  [[nodiscard]] std::uint64_t id_floor() const { return id_floor_; }
 
   // The rest is for the node, and for tests that stand in for it.
 
@@ -61,6 +65,8 @@ public:
   [[nodiscard]] monitor_table& monitors() { return monitors_; }
   [[nodiscard]] const monitor_table& monitors() const { return monitors_; }
 
+  /// The node stores the floor itself, so `encode` and `checksum` leave it out.
+  void set_id_floor(std::uint64_t floor) { id_floor_ = floor; }
   /// Moves the time forward to `time`.
   void advance_to(std::int64_t time);
   /// Removes the first timer that is due, and returns its command. Timers with equal times go by name.
@@ -77,8 +83,11 @@ public:
   [[nodiscard]] std::uint32_t checksum() const;
 
 private:
+  void add_effect(std::uint64_t id, std::string content);
+
   std::int64_t now_ = 0;
   std::uint64_t last_effect_ = 0;
+  std::uint64_t id_floor_ = 0;
   std::deque<effect> effects_;
   std::size_t effect_bytes_ = 0;
   std::map<std::string, timer, std::less<>> timers_;

@@ -176,8 +176,8 @@ struct peer_state {
   feature_level supported_level = 1;
   /// The node has durably promised never to support less. From level 2 on, older releases refuse its data directory.
   feature_level promised_level = 1;
-  /// The state machine's time at an entry made now, in microseconds since 1970. Nothing without wall clocks, or until a
-  /// leader has set log time.
+  /// The state machine's time at an entry made now, in microseconds of log time. Nothing without wall clocks, or until
+  /// a leader has set log time.
   std::optional<std::int64_t> machine_time = {};
   /// At the leader: the microseconds by which that time is ahead of a majority's clocks, if that is over 500 ms.
   std::int64_t time_ahead = 0;

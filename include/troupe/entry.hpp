@@ -33,6 +33,8 @@ enum class entry_kind : std::uint8_t {
   time_offset = 7,   ///< Sets the state machine's time back. From feature level 2 on.
   piece = 8,         ///< A part of the next command, which is too long for one entry. From feature level 3 on.
   mark = 9,          ///< Names requests that the leader is about to evaluate. From feature level 3 on.
+  clock_offset = 10, ///< Ties a log that began with elapsed time to the wall clock. From feature level 7 on.
+  id_floor = 11,     ///< Follows a restored or recovered log, at any feature level. See `agenda::id_floor`.
 };
 
 /// One entry, seen inside its batch. Valid as long as the batch is held.

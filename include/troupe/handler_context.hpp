@@ -53,6 +53,10 @@ public:
   /// Returns log time, which is equal on all replicas and never goes back. A read gets that of the last applied entry.
   [[nodiscard]] caf::timestamp now() const { return caf::timestamp{std::chrono::microseconds{agenda_.now()}}; }
 
+  /// Returns 0, or after a restore a number that no counter of the old cluster has reached. See `agenda::id_floor`.
+  /// So `token = std::max(token, context.id_floor()) + 1` never repeats a token.
+  [[nodiscard]] std::uint64_t id_floor() const { return agenda_.id_floor(); }
+
   /// Emits a message whose type is in `State::effects`, and returns its id. See `replicated::deliver_effects`.
   template <class Effect>
   std::uint64_t emit(const Effect& message) {

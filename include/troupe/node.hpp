@@ -107,11 +107,11 @@ struct node_config {
   /// are then optional. Later starts need either the ticket or those three. A new directory refuses the ticket if
   /// `cluster` is neither the default nor the ticket's.
   std::string ticket = {};
-  /// From 1 to `highest_feature_level`. The cluster rises to this level as soon as all members support it, and cannot
-  /// go back then. Release 0.2 reads what level 1 writes, and release 0.3 what level 2 writes. See `command::level`.
-  feature_level max_feature_level = 1;
-  /// Holds the cluster back at this program version, so that hosts can still return to that version's program.
-  /// One host with it is enough. By default the cluster switches as soon as all members know a version, for good.
+  /// With 0, a new cluster takes `highest_feature_level`, and an existing one keeps its level unless the program needs
+  /// more. Otherwise the cluster rises to this level as soon as all members support it, and cannot go back then.
+  feature_level max_feature_level = 0;
+  /// Holds the cluster back at this program version and at its feature level, so that hosts can still return to that
+  /// version's program. One host with it is enough. By default the cluster switches once all members know a version.
   program_version max_program_version = 65'535;
   /// Serves metrics, probes, the status and the live view. Set it to `serve_http(...)` of http.hpp.
   observer_maker http = {};
@@ -190,6 +190,7 @@ public:
 
   /// Changes the members, from any node, while the cluster serves. The result is there within `options.client_deadline`
   /// or so. `state().members` lists them. The last voter that can serve is not removed: the result is `not_done`.
+  /// So it is for an `add` to a cluster of one, while `node_config::peers` names only this node.
   [[nodiscard]] change_result change_members(const member_change& change);
 
   /// Takes a snapshot of all that this node knows to be committed, and returns its index once it is durable.
@@ -204,7 +205,7 @@ public:
 
   /// Writes the data directories of a new cluster from the backup at `path`, and returns the backup's index.
   /// Call it once for all members. Each directory must be empty or missing. See docs/develop/operate.md.
-  /// If `program` is given, the backup must fit its versions and layout.
+  /// If `program` is given, the backup must fit its versions and layout. Effect ids go on above `agenda::id_floor`.
   /// Throws `std::invalid_argument` for bad members, and `std::runtime_error` for an unusable file or directory.
   static log_index restore(const std::string& path, const std::map<peer_id, std::string>& directories,
                            const std::string& cluster = "troupe", const state_machine* program = nullptr);

@@ -134,8 +134,8 @@ struct peer_options {
   /// Returns this machine's time in microseconds since 1970. With it, log time (`command::leader_time`) follows the
   /// clocks of a majority, while these agree within 500 ms. If log time is behind, it jumps forward. If it is ahead, it
   /// runs 1 % slower until they meet; see also `state_machine::time_offset`. It never goes back, whoever leads.
-  /// Without it, log time begins at 0 and advances only while there is a leader.
-  /// Give it to all peers of a group or to none. The peer's actor calls it.
+  /// A `node` takes the system's clock by default. Without it, a peer's log time begins at 0, and advances only while
+  /// there is a leader. Give it to all peers of a group or to none. The peer's actor calls it.
   std::function<std::int64_t()> wall_clock = {};
   /// The time that `state_machine::evaluate` may take for one request. Later commands wait meanwhile.
   duration evaluation_limit = std::chrono::seconds{1};

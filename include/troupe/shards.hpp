@@ -70,9 +70,9 @@ struct shard_options {
 /// `change_members` refuses to remove a node that holds shards: drain it first. `snapshot` and `backup` throw.
 class sharded_node : public node {
 public:
-  /// Starts a node as `node` does, with the system's wall clock and a `max_feature_level` of at least 2. Each replica
-  /// of a data group adds two threads, and three segments of log. `machine` runs in group 0 and may be null. It can
-  /// have no state on disk, and its commands must not begin with the bytes `FF FE 53 48`.
+  /// Starts a node as `node` does, at feature level 2 or higher. Each replica of a data group adds two threads, and
+  /// three segments of log. `machine` runs in group 0 and may be null. It can have no state on disk, and its commands
+  /// must not begin with the bytes `FF FE 53 48`.
   sharded_node(node_config config, const shard_options& options, std::shared_ptr<shard_factory> factory,
                std::shared_ptr<state_machine> machine = nullptr);
 

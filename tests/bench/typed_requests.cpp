@@ -76,7 +76,7 @@ struct rounds {
 };
 
 bool by_submit(caf::actor_system& system, const troupe::node_config& config, rounds& load) {
-  troupe::node node{system, troupe::typed_parts::for_replicated_actor(config), std::make_shared<plain_counter>()};
+  troupe::node node{system, config, std::make_shared<plain_counter>()};
   static_cast<void>(node.wait_for_leader(std::chrono::minutes{1}));
   load.send = [&] {
     node.submit(bytes_of(1), [&](const troupe::outcome& how) { load.take_reply(how.is_answered()); });

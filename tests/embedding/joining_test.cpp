@@ -28,6 +28,8 @@ struct founder_and_joiner : durable::hosts<2> {
   }
 
   void invite() {
+    configs[0].peers = configs[1].peers;
+    open_passing(0);
     configs[1].peers.clear();
     configs[1].ticket = owners[0]->change_members({member_change::kind::add, peer_id{2}, addresses[1], true}).ticket;
     REQUIRE_FALSE(configs[1].ticket.empty());
@@ -78,6 +80,8 @@ TEST_CASE("A ticket's cluster is compared by its name, whatever its shards") {
   };
   auto config = config_of(0, {addresses[0]}, disk);
   config.cluster = "orders";
+  REQUIRE(start(config)->wait_for_leader(patience) == config.id);
+  config.peers[peer_id{2}] = addresses[1];
   const auto founder = start(config);
   config = config_of(1, addresses, disk);
   REQUIRE(eventually([&] {

@@ -94,8 +94,6 @@ struct served_pair : machines {
 } // namespace
 
 TEST_CASE_FIXTURE(embedded_pair, "Embedded nodes keep the old formats until all of them allow level 2") {
-  CHECK(node_config{}.max_feature_level == 1);
-  CHECK_THROWS_AS(start(0, 0), std::invalid_argument);
   CHECK_THROWS_AS(start(0, highest_feature_level + 1), std::invalid_argument);
   start(0, 2);
   start(1, 1);
@@ -133,6 +131,7 @@ TEST_CASE_FIXTURE(embedded_pair, "Embedded nodes stay at level 3 until all of th
 TEST_CASE_FIXTURE(embedded_pair, "A new member promises the level before it joins") {
   start(0, config_of(0, {addresses[0]}, disk), 2);
   REQUIRE(applies_at(0, "2"));
+  start(0, 2); // Its peers now name the new member.
   auto joiner = config_of(1, addresses, disk);
   joiner.ticket = nodes[0]->change_members({member_change::kind::add, peer_id{2}, addresses[1]}).ticket;
   start(1, joiner, 2);

@@ -1,4 +1,5 @@
 // Snapshots on demand, backups and restores.
+#include "messages/log_offsets.hpp"
 #include "tests/library/nodes.hpp"
 #include "troupe/agenda.hpp"
 #include "troupe/shards.hpp"
@@ -134,10 +135,66 @@ TEST_CASE_FIXTURE(diaries, "A restore keeps level, log time, timers and undelive
   next.start_all();
   CHECK(next.write("x") >= time);
   next.write("!");
-  CHECK(next.read("effects") == "1!2!tx!");
+  CHECK(next.read("effects") == "1!" + std::to_string(next.machine->plans.id_floor() + 1) + "!tx!");
   next.ahead = 2h;
   next.start_all();
   CHECK(next.read() == "!tx!T");
+}
+
+TEST_CASE("Effect ids rise across each restore of a backup, and pending effects keep theirs") {
+  diaries old;
+  SUBCASE("at the newest level") {}
+  SUBCASE("at level 1") {
+    old.level = 1;
+  }
+  old.start_all();
+  old.write("!");
+  old[0].backup(old.file);
+  old.write("!");
+  auto reached = old.machine->plans.last_effect();
+  for (int round = 0; round < 2; ++round) {
+    diaries next;
+    next.level = old.level;
+    next.restore(old.file);
+    CHECK(bytes_of(next.disk / "1/identity").starts_with("troupe data directory, format 5\n"));
+    next.start_all();
+    next.write("!");
+    const auto id = next.machine->plans.last_effect();
+    CHECK(id > reached);
+    CHECK(id < std::uint64_t{1} << 53);
+    const auto pending = "1!" + std::to_string(id) + "!!";
+    CHECK(next.read("effects") == pending);
+    next.start_all();
+    CHECK(next.read("effects") == pending);
+    next[0].snapshot();
+    next.start_all();
+    next.write("!");
+    CHECK(next.read("effects") == pending + std::to_string(reached = id + 1) + "!!!");
+    CHECK(next[0].state().level == old.level);
+
+    next[0].backup(next.file);
+    diaries last;
+    last.level = old.level;
+    last.restore(next.file);
+    last.start_all();
+    last.write("!");
+    CHECK(last.machine->plans.last_effect() > reached + 1);
+    reached = last.machine->plans.last_effect();
+  }
+}
+
+TEST_CASE("A snapshot before the first effect keeps the id floor, also one of a program without an agenda") {
+  nodes_of<> old{1};
+  REQUIRE(old.start(0, std::make_shared<counter>()).submit("7").get().is_answered());
+  old[0].backup(old.disk / "backup");
+  diaries next;
+  const auto restored_at = static_cast<std::uint64_t>(system_time());
+  next.restore(old.disk / "backup");
+  REQUIRE(next.start(0, std::make_shared<counter>()).read("").get().answer == "7");
+  next[0].snapshot();
+  next.start_all();
+  next.write("!");
+  CHECK(next.machine->plans.last_effect() > restored_at);
 }
 
 TEST_CASE("Without a majority a snapshot is durable, and a backup is refused") {

@@ -93,6 +93,28 @@ TEST_CASE("A restart at any entry repeats no apply, and ends with the same level
   }
 }
 
+TEST_CASE("A checkpoint keeps the clock offset, the id floor and the ids of pending effects") {
+  for (std::size_t cut = 1; cut <= 4; ++cut) {
+    INFO("a restart after batch ", cut);
+    model_disk disk;
+    applier_rig before{std::make_shared<journal>(disk)};
+    const std::vector log{before.batch(1, {{cmd, "!"}}), before.batch(1, {{entry_kind::id_floor, encode_offset(70)}}),
+                          before.batch(2, {{entry_kind::clock_offset, encode_offset(-9)}}),
+                          before.batch(2, {{cmd, "!"}}),
+                          before.batch(3, {{entry_kind::clock_offset, encode_offset(-5)}, {cmd, "!"}})};
+    before.step(apply_entries{{log.begin(), log.begin() + static_cast<std::ptrdiff_t>(cut)}, {}});
+    const auto machine = std::make_shared<journal>(disk);
+    applier_rig after{machine};
+    after.step(apply_entries{log, {}});
+    CHECK(std::get<applied>(after.reports.back()).clock_offset == -9);
+    std::string ids;
+    for (const auto& each : machine->effects_and_timers()->effects())
+      ids += std::to_string(each.id) + ' ';
+    CHECK(ids == "1 71 72 ");
+    CHECK(disk.written.checkpoint.node_state.front() == 2); // Release 0.8 refuses that version.
+  }
+}
+
 TEST_CASE("A state that is ahead of the log loads no older snapshot, and gives no view until the log has caught up") {
   model_disk disk;
   applier_rig first{std::make_shared<journal>(disk)};

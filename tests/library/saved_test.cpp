@@ -344,9 +344,20 @@ TEST_CASE("A replicated actor is refused on a durable peer's directory before an
   }
 }
 
-TEST_CASE("A node with a state machine of its own takes a durable peer's directory over") {
+TEST_CASE("A node is refused on a replicated actor's directory before any write") {
+  peer_host host;
+  REQUIRE(one_host::ask<adds_one>(*host.run<adds_one>(), 5) == 1);
+  const auto start_node = [&] { const node wrong{host.system, host.own, std::make_shared<counter>()}; };
+  CHECK(host.refusal_of(start_node) == Contains("belongs to a replicated actor, and this program is a node"));
+  CHECK(one_host::ask<adds_one>(*host.run<adds_one>(), 5) == 2);
+}
+
+TEST_CASE("A node takes a durable peer's directory over only once its record is deleted") {
   peer_host host;
   REQUIRE(host.run_peer("7") == "7");
+  const auto start_node = [&] { const node wrong{host.system, host.own, std::make_shared<counter>()}; };
+  CHECK(host.refusal_of(start_node) == Contains(("then delete " + host.file).c_str()));
+  REQUIRE(fs::remove(host.file));
   host.own.max_feature_level = 1;
   CHECK(node{host.system, host.own, std::make_shared<counter>()}.read("").get().answer == "7");
   CHECK(host.refusal_of([&] { host.start_actor(); }) == Contains("or another state machine"));

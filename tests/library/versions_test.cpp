@@ -147,8 +147,8 @@ TEST_CASE("W1 a version waits for the last host, refuses its messages until then
   CHECK(job_nodes::ask(all.test, all[0], put_job{"a"}) == 2);
   all.most = 1;
   CHECK_THROWS_WITH(all.start(2), Contains("needs program version 2, and this node supports only version 1"));
-  all.adjust = [](node_config&) {};
-  CHECK_THROWS_WITH(all.start(2), Contains("set max_feature_level = 3"));
+  all.adjust = [](node_config& config) { config.max_feature_level = 2; };
+  CHECK_THROWS_WITH(all.start(2), Contains("need feature level 3; raise max_feature_level"));
 }
 
 TEST_CASE("W2 a byte state machine switches version by version, alone and as a shard that moves") {

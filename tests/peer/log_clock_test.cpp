@@ -1,5 +1,6 @@
 // How a leader sets and corrects log time by the wall clocks of its members.
 #include "actors/peer/log_clock.hpp"
+#include "messages/log_offsets.hpp"
 
 #include <doctest/doctest.h>
 
@@ -21,7 +22,9 @@ struct node {
     receives(2, second_node);
     receives(3, third_node);
   }
-  log_clock::output step() { return clock.step({members, last_time, knows_offset, may_wait}, now); }
+  log_clock::output step() {
+    return clock.step({members, last_time, knows_offset, may_wait, has_promised_7, is_at_7}, now);
+  }
   log_clock::output lead() {
     clock.begin_term(last_time, now);
     return step();
@@ -38,6 +41,8 @@ struct node {
   std::int64_t last_time = 0;
   bool knows_offset = true;
   bool may_wait = false;
+  bool has_promised_7 = false;
+  bool is_at_7 = false;
 };
 
 } // namespace
@@ -70,9 +75,15 @@ TEST_CASE("A new leader whose clock is wrong starts from the voters' clocks") {
     one.receives(3, 0);
     CHECK(one.stamp() == 0);
   }
-  SUBCASE("without it, the leader's own clock does") {
+  SUBCASE("without it, the earlier of the two does") {
     one.may_wait = false;
-    CHECK(one.stamp() == day);
+    CHECK(one.stamp() == 0);
+  }
+  SUBCASE("an earlier clock never sets log time before the last entry's") {
+    one.may_wait = false;
+    one.receives(2, -day);
+    one.last_time = one.true_time() - second;
+    CHECK(one.stamp() == -second);
   }
 }
 
@@ -189,6 +200,66 @@ TEST_CASE("After a restart, log time waits for the offset in the log") {
   one.knows_offset = true;
   one.clock.note_offset(second * 60);
   CHECK(one.stamp() == second * 60);
+}
+
+TEST_CASE("A log with elapsed time keeps it, until the leader ties it to a majority's clocks at level 7") {
+  node one;
+  one.clock.keep_elapsed_time();
+  one.last_time = 5 * second;
+  one.all_read(day, 0, 0);
+  CHECK_FALSE(one.lead().clock_offset);
+  one.pass(second);
+  CHECK(one.clock.stamp(one.last_time, one.now) == 6 * second);
+  CHECK_FALSE(one.clock.base());
+
+  one.has_promised_7 = one.is_at_7 = true;
+  one.all_read(day, 2 * day, 0);
+  CHECK_FALSE(one.step().clock_offset);
+  one.all_read(day, 0, 0);
+  const auto offset = 6 * second - one.true_time();
+  CHECK(one.step().clock_offset == offset);
+  CHECK_FALSE(one.step().clock_offset);
+  one.pass(second);
+  one.all_read(day, 0, 0);
+  CHECK(one.stamp() == offset);
+  one.clock.note_clock_offset(offset);
+  CHECK(one.stamp() == offset);
+  CHECK(one.clock.error_of(peer_id{1}, one.now) == day);
+  CHECK(one.clock.error_of(peer_id{2}, one.now) == 0);
+}
+
+TEST_CASE("A leader takes no command before it has applied an earlier leader's clock offset") {
+  node one;
+  SUBCASE("with the default clock") {
+    one.clock.keep_elapsed_time();
+  }
+  SUBCASE("with a clock that the program names") {
+    one.clock.follow(term_number{1}, 65 * second, 0, one.now);
+  }
+  one.last_time = 5 * second;
+  const auto offset = 65 * second - one.true_time(); // Nobody has led for a minute.
+  one.has_promised_7 = true;
+  one.knows_offset = false;
+  one.all_read(0, 0, 0);
+  CHECK_FALSE(one.lead().is_set);
+  one.clock.note_clock_offset(offset);
+  one.knows_offset = one.is_at_7 = true;
+  CHECK_FALSE(one.step().clock_offset);
+  CHECK(one.stamp() == offset);
+}
+
+TEST_CASE("A new log follows the wall clock, also if its first entry precedes the setting of log time") {
+  node one;
+  one.clock.keep_elapsed_time();
+  one.may_wait = true;
+  one.reads(0);
+  one.clock.begin_term(0, one.now, true);
+  CHECK_FALSE(one.step().is_set);
+  one.last_time = one.clock.stamp(0, one.now);
+  CHECK(one.last_time == earliest_wall_time);
+  one.all_read(0, 0, 0);
+  one.lead();
+  CHECK(one.stamp() == 0);
 }
 
 } // namespace troupe::log_clock_test

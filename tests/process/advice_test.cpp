@@ -69,18 +69,32 @@ TEST_CASE("advice: a node that a longer --peers was to add names member add, and
   CHECK(all.ask(2, {"GET", "precious"}).text == "yes");
 }
 
-TEST_CASE("advice: member add warns until the only founder lists the others in --peers") {
+TEST_CASE("advice: a cluster of one grows only with a longer --peers, and one that has grown warns of the short one") {
   growing_cluster all{1, {"--segment-size", "1MiB"}};
-  const auto warning_for = [&](std::uint64_t id) {
+  const auto add = [&](std::uint64_t id, int code) {
     const auto run = all.tool(1,
                               {"member", "add", std::to_string(id), to_string(all.node(id).peer), "--ticket",
-                               all.scratch / ("ticket-" + std::to_string(id))});
-    require_end(run, 0);
+                               all.tickets[id] = all.scratch / ("ticket-" + std::to_string(id))});
+    require_end(run, code);
     return run.err;
   };
-  CHECK(has(warning_for(2), "warning: node 1 was started with only itself in --peers"));
-  run_with_peers(all, 1, words_after(warning_for(3), "start it with --peers ").at(0));
-  CHECK(warning_for(4) == "");
+  CHECK(all.ask(1, {"TROUPE", "MEMBER", "ADD", "2", to_string(all.node(2).peer)})
+            .text.starts_with("ERR not done: --peers"));
+  const auto refusal = add(2, 1);
+  CHECK(all.roles(1) == "1 voter");
+  run_with_peers(all, 1, words_after(refusal, "data directory with --peers ").at(0));
+  CHECK(add(2, 0) == "");
+  all.run(2, all.with_ticket(2));
+  all.await_all(1);
+
+  all.run(1, all.cluster.flags(all.node(1)));
+  CHECK(has(contents(all.node(1).log), "event=peers_outdated"));
+  all.set(peer_id{1}, "k", "v");
+  const auto warning = add(3, 0);
+  CHECK(has(warning, "warning: node 1 was started with only itself in --peers"));
+  run_with_peers(all, 1, words_after(warning, "start it with --peers ").at(0));
+  all.set(peer_id{1}, "k", "v");
+  CHECK(add(4, 0) == "");
 }
 
 TEST_CASE("advice: two members swap their addresses with member move") {

@@ -42,12 +42,23 @@ struct growing_cluster : real_cluster {
   }
   void await_all(std::uint64_t at) { require_end(tool(at, {"status", "--wait", "--timeout", "60s"}), 0); }
 
+  /// Restarts the only founder with the node `id` in its `--peers`, so that it lets the cluster grow.
+  void name_in_peers(std::uint64_t id) {
+    auto longer = cluster.flags(node(1));
+    *(std::ranges::find(longer, "--peers") + 1) += ',' + std::to_string(id) + '=' + to_string(node(id).peer);
+    run(1, longer);
+  }
+
   /// `how` is `add` or `replace`.
   void invite(std::uint64_t id, std::uint64_t at, words how = {"add"}) {
     tickets[id] = scratch / ("ticket-" + std::to_string(++issued));
     how.insert(how.begin(), "member");
     how.insert(how.end(), {"--id", std::to_string(id), "--address", to_string(node(id).peer), "--ticket", tickets[id]});
     auto ended = tool(at, how);
+    if (ended.err.find("--peers names only") != std::string::npos) {
+      name_in_peers(id);
+      ended = tool(at, how);
+    }
     // A replacement is refused while the replica of a restarted node catches up.
     const auto is_final = [&] { return ended.err.find("has not caught up") == std::string::npos; };
     CHECK(comes_true([&] {

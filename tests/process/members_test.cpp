@@ -16,6 +16,7 @@ const std::vector<std::string> small{"--segment-size", "1MiB", "--snapshot-log-e
 
 TEST_CASE("members: a cluster grows from 1 to 5 nodes and back, and no client of a node that stays sees an error") {
   growing_cluster all{1, small};
+  all.name_in_peers(2);
   std::map<std::uint64_t, steady_client> clients;
   const auto await_writes = [&] {
     for (const auto& each : clients)

@@ -239,7 +239,8 @@ another --name. A node's certificate names its cluster and its id, and is good f
 examples
   troupe cert init
   troupe cert node --id 1 --hosts db1.example,10.0.0.1
-  troupe node --config node.toml --tls-cert certs/node-1.crt --tls-key certs/node-1.key --tls-ca certs/ca.crt
+  troupe node --config node.toml --tls-cert certs/node-1.crt --tls-key certs/node-1.key \
+      --tls-ca certs/ca.crt --tls-crl certs/ca.crl
   redis-cli --tls --cacert certs/ca.crt -p 7001 ping
 )";
 
@@ -402,6 +403,7 @@ Makes a new cluster of the best copy. Each NEW is a directory that is empty or n
 of one member. One is enough, because others can join it (troupe member add). They keep
 the ids of the old members, lowest first, and the cluster its name, so that the old settings fit; all have the same data.
 Move each to its machine, and start all.
+The effects of an embedded cluster go on with higher ids, which needs the library of release 0.9. A note says so first.
 
 No node starts on the given directories any more, whatever its release; `recover` can still read them. Where one cannot be
 written, such as on a backup, it says so. Members that were not named are not stopped: a majority of those, started, is the

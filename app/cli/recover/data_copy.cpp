@@ -2,6 +2,7 @@
 
 #include "app/cli/recover/disk_copy.hpp"
 #include "app/cli/recover/log_source.hpp"
+#include "messages/log_offsets.hpp"
 #include "persistence/log_storage.hpp"
 
 #include <cerrno>
@@ -21,16 +22,22 @@ public:
       : source_{from_files, from.directory + "/log", from.owner, its_group}, from_{from}, into_{into},
         target_{files, into + "/log", {segment_bytes, false, owner}} {}
 
-  void copy() {
+  void copy(std::optional<std::int64_t> id_floor_at) {
     const auto start = copy_snapshot();
+    auto last_time = start.time;
     log_write first{its_group, hard_state{from_.last->term, nobody}, std::nullopt, {}};
     if (start.before.index != log_index{})
       first.start = start;
     submit(std::move(first));
     if (start.before != *from_.last)
-      source_.read_entries(start.before.index.next(), from_.last->index, [this](std::vector<entry_batch> batches) {
+      source_.read_entries(start.before.index.next(), from_.last->index, [&](std::vector<entry_batch> batches) {
+        last_time = batches.back().leader_time();
         submit({its_group, std::nullopt, std::nullopt, std::move(batches)});
       });
+    if (id_floor_at) {
+      const auto entry = id_floor_entry(*from_.last, last_time, *id_floor_at);
+      submit({its_group, hard_state{entry.term(), nobody}, std::nullopt, {entry}});
+    }
   }
 
 private:
@@ -66,8 +73,8 @@ private:
 } // namespace
 
 void copy_data(file_system& from_files, const disk_copy& from, file_system& files, const std::string& into,
-               const disk_identity& owner) {
-  copier{from_files, from, files, into, owner}.copy();
+               const disk_identity& owner, std::optional<std::int64_t> id_floor_at) {
+  copier{from_files, from, files, into, owner}.copy(id_floor_at);
 }
 
 } // namespace troupe

@@ -24,6 +24,7 @@ struct disk_copy {
   std::vector<peer_id> members; ///< Of the cluster, in order.
   membership changed_members;   ///< The newest committed configuration that it has noted; version 0: none.
   feature_level promised_level = 1;
+  bool has_id_floor = false;
   std::uint64_t boot = 0;
   recent_start_ids start_ids;
   std::map<peer_id, data_directory::known_disk> peers; ///< Whom the node has met.

@@ -3,6 +3,7 @@
 #include "app/cli/recover/disk_copy.hpp"
 #include "app/cli/recover/lock_holder.hpp"
 #include "messages/founding.hpp"
+#include "messages/log_offsets.hpp"
 #include "persistence/errors.hpp"
 #include "persistence/given_up.hpp"
 #include "persistence/hint_file.hpp"
@@ -15,9 +16,6 @@
 namespace troupe {
 
 namespace {
-
-/// Log time began at 0 in programs that knew no clock.
-constexpr std::int64_t earliest_clock = 1'000'000'000'000'000; // In September 2001.
 
 /// Whose the log is, where no identity says it: what most of its files say.
 disk_identity owner_of_log(file_system& files, const std::string& log) {
@@ -55,6 +53,7 @@ void take(disk_copy& copy, const data_directory::content& identity) {
   copy.members = identity.members;
   copy.changed_members = identity.changed_members;
   copy.promised_level = identity.promised_level;
+  copy.has_id_floor = identity.has_id_floor;
   copy.boot = identity.boot;
   copy.start_ids = identity.start_ids;
   copy.peers = identity.peers;
@@ -94,7 +93,7 @@ examined_directory examine(file_system& files, const std::string& directory) {
   for (const auto& each : result.log.ends)
     if (each.group == its_group && each.is_whole) {
       copy.last = each.at;
-      copy.last_time = each.time < earliest_clock ? 0 : each.time;
+      copy.last_time = each.time <= earliest_wall_time ? 0 : each.time;
     }
   return result;
 }

@@ -1,5 +1,6 @@
 #include "app/cli/recover/new_cluster.hpp"
 
+#include "actors/interface_file.hpp"
 #include "app/cli/recover/data_copy.hpp"
 #include "messages/founding.hpp"
 #include "persistence/given_up.hpp"
@@ -49,7 +50,10 @@ void write_draft(file_system& files, const std::string& directory, const new_clu
                  const member_disks& disks) {
   data_directory draft{files, draft_in(directory), what.name, node, ids_of(disks), disks.at(node)};
   before_given_up source{files};
-  copy_data(source, what.best, files, directory, draft.identity());
+  copy_data(source, what.best, files, directory, draft.identity(), what.id_floor_at);
+  copy_program_records(files, what.best.directory, directory);
+  if (what.id_floor_at)
+    draft.remember_id_floor();
   draft.remember_promise(what.best.promised_level); // Older releases could not read these data.
   remember_founding(draft, disks);
 }
@@ -77,7 +81,7 @@ std::vector<std::string> found_anew(file_system& files, const new_cluster& what)
       write_draft(files, directory, what, id, disks);
       if (!is_there)
         give_to_owner_of(what.best.directory, directory);
-      for (const auto& part : {draft_in(directory), directory + "/log"})
+      for (const auto& part : draft_parts(directory))
         give_to_owner_of(directory, part);
     }
   } catch (...) {

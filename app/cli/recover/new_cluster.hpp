@@ -13,7 +13,9 @@
 #include "persistence/file_system.hpp"
 #include "troupe/types.hpp"
 
+#include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +30,8 @@ struct new_cluster {
   disk_copy best;
   /// Directories of the old cluster, `best` among them.
   std::vector<std::string> old;
+  /// The time of the recovery, in microseconds since 1970, if the program may emit effects. See `id_floor_entry`.
+  std::optional<std::int64_t> id_floor_at = {};
 };
 
 /// Makes it. Returns the old directories that cannot be written, such as those of a backup: nodes could still start on

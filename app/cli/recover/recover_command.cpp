@@ -4,6 +4,7 @@
 #include "app/cli/node/stored_limit.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/options/units.hpp"
+#include "app/cli/recover/effect_ids.hpp"
 #include "app/cli/recover/examination.hpp"
 #include "app/cli/recover/judgement.hpp"
 #include "app/cli/recover/log_source.hpp"
@@ -11,6 +12,7 @@
 #include "app/cli/recover/recovered_backup.hpp"
 #include "app/cli/recover/report.hpp"
 #include "app/cli/recover/sharded_recovery.hpp"
+#include "messages/log_offsets.hpp"
 #include "messages/shard_map.hpp"
 #include "persistence/errors.hpp"
 #include "persistence/inspected_files.hpp"
@@ -106,7 +108,7 @@ void warn_of_stored_limits(const std::vector<std::string>& directories) {
 }
 
 exit_code make_new_cluster(file_system& files, const recover_settings& settings,
-                           const std::vector<examined_directory>& all, const judgement& result) {
+                           const std::vector<examined_directory>& all, const judgement& result, bool needs_id_floor) {
   if (!result.best)
     return refuse("there is no best copy", exit_code::bad_data);
   if (result.members.empty())
@@ -136,6 +138,8 @@ exit_code make_new_cluster(file_system& files, const recover_settings& settings,
     if (next.name.empty())
       next.name = all[at].copy.cluster;
   }
+  if (needs_id_floor)
+    next.id_floor_at = system_time();
   tell(next, found_anew(files, next), result, settings.accepts_loss);
   return exit_code::ok;
 }
@@ -200,11 +204,17 @@ exit_code run_recover(const recover_settings& settings) {
         << (settings.output == output_format::json ? recovery_json(all, result) : recovery_text(all, result))
         << std::flush;
   const bool is_dry = settings.to.empty() && settings.backup.empty();
-  if (!is_sharded && is_dry)
-    return code_of(result);
   try {
+    const bool may_found = !is_sharded && settings.backup.empty() && result.best && !all[*result.best].used_by;
+    const bool needs_id_floor = may_found && may_emit_effects(*files, all[*result.best].copy);
+    if (needs_id_floor)
+      std::cerr
+          << "note: a cluster that --to makes of these data needs the library of release 0.9 or later. Its effects "
+             "get ids above those of the old cluster.\n";
+    if (!is_sharded && is_dry)
+      return code_of(result);
     const auto code = settings.to.empty() ? make_backup(*files, settings, all, result, is_sharded)
-                                          : make_new_cluster(*files, settings, all, result);
+                                          : make_new_cluster(*files, settings, all, result, needs_id_floor);
     if (code == exit_code::ok && !is_dry)
       warn_of_stored_limits(directories);
     return code;

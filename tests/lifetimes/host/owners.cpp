@@ -89,7 +89,7 @@ call_list calls_of_member(auto& member) {
   const member_change invite{member_change::kind::add, peer_id{2}, variable("UNUSED_ADDRESS")};
   return {[&] { require(member.wait_for_leader(patience) == peer_id{1}, "wait_for_leader"); },
           [&] { require(member.transfer().what == change_result::kind::not_done, "transfer"); },
-          [&, invite] { require(!member.change_members(invite).ticket.empty(), "change_members"); },
+          [&, invite] { require(member.change_members(invite).why.starts_with("config.peers"), "change_members"); },
           [&] { member.reload_certificates(); }};
 }
 

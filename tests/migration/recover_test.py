@@ -1,0 +1,75 @@
+"""`troupe recover --to` on the directories of each kind of program: who gets an id floor, and who keeps the way back."""
+import time
+import unittest
+
+from replay_test import OF_0_7, unpack
+from servers import NEWEST_LEVEL, PROGRAMS, Case, Process, free_port
+from stored_clusters import start_client
+
+NOTE = "needs the library of release 0.9"
+
+
+def recover(case, directory, new="new"):
+    """Returns whether the new directory has an id floor. A dry run says so first, and older releases refuse it."""
+    dry_run = case.troupe("recover", "--dry-run", directory)
+    dry_run.child.wait()
+    is_announced = NOTE in dry_run.output()
+    output = case.troupe("recover", "--accept-loss", "--to", new, directory).require_end(0)
+    identity = (case.folder / new / "identity").read_text()
+    case.assertEqual([NOTE in output, identity.startswith("troupe data directory, format 5\n")], [is_announced] * 2)
+    return is_announced
+
+
+class RecoveredIds(Case):
+    def take_lock(self, directory, name):
+        """Starts a lone lock server, and returns the token of a new lock."""
+        port = free_port()
+        server = Process(self, [PROGRAMS / "lock_server", 1, directory, "127.0.0.1", port, f"127.0.0.1:{free_port()}"])
+        server.wait_for_line("leads")
+        reply = start_client(self, PROGRAMS / "lock_client", "ada", "127.0.0.1", str(port))(f"acquire {name} 600000")
+        server.kill()
+        return int(reply.removeprefix("token "))
+
+    def test_tokens_rise_across_each_recovery(self):
+        self.assertEqual([self.take_lock("old", name) for name in "ab"], [1, 2])
+        began = time.time_ns() // 1000
+        self.assertTrue(recover(self, "old", "first"))
+        first = self.take_lock("first", "c")
+        self.assertGreater(first, began)
+        self.assertEqual(self.take_lock("first", "a"), 1)  # The log before the floor replays with its old tokens.
+        self.assertEqual(self.take_lock("first", "d"), first + 1)
+        self.assertTrue(recover(self, "old", "second"))
+        self.assertGreater(self.take_lock("second", "c"), first + 1)
+
+    def test_the_records_of_the_program_go_along(self):
+        self.take_lock("old", "a")
+        recover(self, "old")
+        for name in "interface", "layout", "message-layout":
+            self.assertEqual((self.folder / "new" / name).read_bytes(), (self.folder / "old" / name).read_bytes())
+
+    def test_a_program_without_a_record_or_a_snapshot_gets_a_floor(self):
+        self.take_lock("old", "a")
+        (self.folder / "old/interface").unlink()
+        self.assertTrue(recover(self, "old"))
+
+    def test_of_release_0_7_the_lock_service_gets_a_floor_and_a_durable_peer_none(self):
+        self.assertTrue(recover(self, unpack(self, "locks-2", OF_0_7) / "1", "locks"))
+        self.assertFalse(recover(self, unpack(self, "kv", OF_0_7) / "1", "peer"))
+
+    def test_a_durable_peer_gets_none(self):
+        port = free_port()
+        server = Process(self, [PROGRAMS / "kv_server", 1, "old", port, f"127.0.0.1:{free_port()}"])
+        self.assertEqual(start_client(self, PROGRAMS / "kv_client", str(port))("append k v"), "OK")
+        server.kill()
+        self.assertFalse(recover(self, "old"))
+
+    def test_the_server_gets_none(self):
+        [node] = self.cluster(1, level=NEWEST_LEVEL)
+        node("SET", "k", "v")
+        node.kill()
+        self.assertFalse(recover(self, f"data-{node.port}", "without-snapshot"))
+        self.assertFalse(recover(self, unpack(self, "refusing") / "1", "with-snapshot"))
+
+
+if __name__ == "__main__":
+    unittest.main()
