@@ -78,6 +78,7 @@ upgrade-0.4     the same, and a full cache
 upgrade-0.5     the same
 upgrade-0.6     the same
 upgrade-0.7     the same
+upgrade-0.8     the same
 epoll           the suites with real processes, without io_uring
 tsan            data that threads share, under the thread sanitizer
 fuzz-corpus     each committed input through its fuzz target, under the sanitizers

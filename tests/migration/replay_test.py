@@ -1,17 +1,20 @@
-"""Logs and snapshots of releases 0.4 and 0.7 replay to the state that they had.
+"""Logs and snapshots of releases 0.4, 0.7 and 0.8 replay to the state that they had.
 
 The logs hold the release's state hashes, and a node stops if its own differ. That also covers what no command shows.
 """
+import itertools
 import pathlib
+import re
 import subprocess
 import time
 import unittest
 
-from servers import PROGRAMS, Case, wait_for
-from stored_clusters import listing, start_kv, start_locks, start_servers
+from servers import PROGRAMS, Case, Process, free_port, wait_for
+from stored_clusters import listing, start_client, start_kv, start_locks, start_servers
 
 RELEASED = pathlib.Path(__file__).resolve().parent.parent / "released"
 OF_0_4, OF_0_7 = RELEASED / "b1b3121b/replays.tar.gz", RELEASED / "0c384e42/library.tar.gz"
+OF_0_8 = RELEASED / "4875fbbd/library.tar.gz"
 
 
 def unpack(case, name, archive=OF_0_4):
@@ -93,6 +96,49 @@ class ReplayOfTheLibrary(Case):
             self.assertEqual([each.child.poll() for each in servers], [None] * 3)
             for each in servers:
                 each.kill()
+
+
+class ReplayOfTheTutorials(Case):
+    """These directories record no addresses. Each second start reads what the first one has recorded."""
+
+    def setUp(self):
+        super().setUp()
+        self.links = [f"127.0.0.1:{free_port()}" for _ in range(3)]
+
+    def promised_levels(self, name):
+        return [re.findall("^level=.*", (self.folder / name / host / "identity").read_text(), re.MULTILINE)
+                for host in "123"]
+
+    def test_replicated_counter(self):
+        stored = unpack(self, "counter", OF_0_8)
+        for value in 5050, 5051:
+            hosts = [start_client(self, PROGRAMS / "replicated_counter", host, stored / host, *self.links)
+                     for host in "123"]
+            for ask in hosts:
+                self.assertEqual(wait_for(lambda: re.fullmatch("[0-9]+", ask(0)), "a leader")[0], str(value))
+            self.assertEqual(hosts[0](1), str(value + 1))
+            for ask in hosts:
+                ask.process.kill()
+                ask.process.wait()
+        self.assertEqual(self.promised_levels("counter"), [["level=6"]] * 3)
+
+    def test_raft_peer(self):
+        def deliveries(text):
+            return {(int(index), int(total)) for index, total in re.findall(r"applied index=(\d+) sum=(\d+)\n", text)}
+
+        [stored] = seen = deliveries((unpack(self, "peer", OF_0_8) / "last.txt").read_text())
+        for is_first_start in True, False:
+            newest = max(seen)
+            peers = [Process(self, [PROGRAMS / "raft_peer", host, f"peer/{host}", *self.links]) for host in "123"]
+            for each in peers:
+                wait_for(lambda: max(deliveries(each.output()), default=stored) > newest, "a new command")
+                self.assertTrue(stored in deliveries(each.output()) or not is_first_start, each.output())
+            for each in peers:
+                each.kill()
+                seen |= deliveries(each.output())
+        for (index, total), (next_index, next_total) in itertools.pairwise(sorted(seen)):
+            self.assertTrue(index < next_index and total < next_total, sorted(seen))
+        self.assertEqual(self.promised_levels("peer"), [[]] * 3)
 
 
 if __name__ == "__main__":

@@ -61,4 +61,5 @@ def start_client(case, *arguments):
     def ask(line):
         print(line, file=client.stdin, flush=True)
         return client.stdout.readline().strip()
+    ask.process = client
     return ask

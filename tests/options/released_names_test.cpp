@@ -51,13 +51,14 @@ int check_flags_of(const std::string& commit) {
 
 } // namespace
 
-TEST_CASE("Every flag of releases 0.2 to 0.7 is still accepted") {
+TEST_CASE("Every flag of releases 0.2 to 0.8 is still accepted") {
   CHECK(check_flags_of("c60195c") == 203);
   CHECK(check_flags_of("530e518f") == 272);
   CHECK(check_flags_of("b1b3121b") == 302);
   CHECK(check_flags_of("95e6fb1e") == 304);
   CHECK(check_flags_of("8919122e") == 304);
   CHECK(check_flags_of("0c384e42") == 305);
+  CHECK(check_flags_of("4875fbbd") == 305);
   // The older lists lack these two subcommands.
   CHECK(printed_for({"log", "verify", "/data", "--output", "json"}) == "");
   CHECK(printed_for({"recover", "--dry-run", "/data", "--output", "json"}) == "");

@@ -1,4 +1,4 @@
-// What releases 0.2 to 0.7 stored and offered stays good. Their files are in tests/released.
+// What releases 0.2 to 0.8 stored and offered stays good. Their files are in tests/released.
 #include "app/health/version.hpp"
 #include "tests/process/real_cluster.hpp"
 
@@ -236,7 +236,7 @@ TEST_CASE("A backup of release 0.7's shards is restored whole") {
   check_backup_in_running_cluster(sharded_by_0_7);
 }
 
-TEST_CASE("Every command and INFO field of releases 0.2 to 0.7 remains") {
+TEST_CASE("Every command and INFO field of releases 0.2 to 0.8 remains") {
   real_cluster three{3, quick_elections()};
   three.start_all();
   three.set(peer_id{1}, "key", "value"); // Waits until the cluster serves.
@@ -267,6 +267,7 @@ TEST_CASE("Every command and INFO field of releases 0.2 to 0.7 remains") {
   check_names("95e6fb1e", 386, 179);
   check_names("8919122e", 386, 179);
   check_names("0c384e42", 386, 179);
+  check_names("4875fbbd", 386, 178);
 }
 
 TEST_CASE("A node reports its release, and each renamed field under both names") {

@@ -347,4 +347,17 @@ TEST_CASE("A full cache of release 0.7 upgrades node by node, and goes back" * d
   upgrade_full_cache({"0.7.0", 6});
 }
 
+TEST_CASE("A cluster of release 0.8 upgrades node by node under load, and goes back" * doctest::skip()) {
+  upgrade_and_go_back({"0.8.0", 6});
+}
+
+TEST_CASE("A sharded cluster with TLS of release 0.8 upgrades node by node under load, and goes back"
+          * doctest::skip()) {
+  upgrade_and_go_back({"0.8.0", 6, true});
+}
+
+TEST_CASE("A full cache of release 0.8 upgrades node by node, and goes back" * doctest::skip()) {
+  upgrade_full_cache({"0.8.0", 6});
+}
+
 } // namespace troupe

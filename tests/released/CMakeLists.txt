@@ -1,10 +1,12 @@
 # Programs written against the headers of a release, built against today's library as tests/installed installs it.
 set(installed_prefix ${PROJECT_BINARY_DIR}/tests/installed/prefix)
+set(launcher)
 
+# The caller's `launcher`, if it has one, precedes the command.
 function(troupe_released_test name fixture)
-  add_test(NAME "released: ${name}" COMMAND ${ARGN})
+  add_test(NAME "released: ${name}" COMMAND ${launcher} ${ARGN})
   set_tests_properties("released: ${name}" PROPERTIES FIXTURES_REQUIRED released_${fixture} TIMEOUT 300
-                       LABELS released)
+                       LABELS released SKIP_REGULAR_EXPRESSION "skipped: this test needs")
 endfunction()
 
 # Sets `result` to a hash of all files that an example is built from.
@@ -20,7 +22,7 @@ function(troupe_example_hash folder result)
   set(${result} ${hash} PARENT_SCOPE)
 endfunction()
 
-# Builds and runs an example, unless it equals today's (see tests/installed) or an earlier release's.
+# Builds and runs a stored example, unless it equals today's (see tests/installed) or an earlier release's.
 function(troupe_released_example name release commit)
   set(source ${CMAKE_CURRENT_SOURCE_DIR}/${commit}/examples/${name})
   troupe_example_hash(${source} released)
@@ -29,17 +31,27 @@ function(troupe_released_example name release commit)
     return()
   endif()
   set(built_examples ${built_examples} ${released} PARENT_SCOPE)
+  troupe_example_tests(${name} ${release} ${commit} ${source})
+endfunction()
 
+# Builds and runs an example from git's history. Its tests skip in a clone without history.
+function(troupe_example_from_history name release commit)
+  set(examples ${CMAKE_CURRENT_BINARY_DIR}/${commit}/examples)
+  set(launcher bash ${CMAKE_CURRENT_SOURCE_DIR}/with_examples.sh ${PROJECT_SOURCE_DIR} ${commit} ${examples})
+  troupe_example_tests(${name} ${release} ${commit} ${examples}/${name})
+endfunction()
+
+function(troupe_example_tests name release commit source)
   set(bin ${CMAKE_CURRENT_BINARY_DIR}/${commit}/${name})
   set(fixture ${name}_${release})
   set(test "released: ${name} of ${release} is built against today's library")
   add_test(NAME ${test}
-           COMMAND ${CMAKE_COMMAND} -DSOURCE=${source} -DBUILD=${bin}
+           COMMAND ${launcher} ${CMAKE_COMMAND} -DSOURCE=${source} -DBUILD=${bin}
                    -DPREFIX=${installed_prefix} -DGENERATOR=${CMAKE_GENERATOR} -DCOMPILER=${CMAKE_CXX_COMPILER}
                    "-DFLAGS=${example_flags}"
                    -DCCACHE=${CCACHE_PROGRAM} -P ${PROJECT_SOURCE_DIR}/tests/installed/build_example.cmake)
   set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED installed_library FIXTURES_SETUP released_${fixture}
-                       TIMEOUT 900 LABELS released COST 900)
+                       TIMEOUT 900 LABELS released COST 900 SKIP_REGULAR_EXPRESSION "skipped: this test needs")
 
   if(name STREQUAL counter)
     troupe_released_test("counter of ${release} counts on after kills" ${fixture}
@@ -83,6 +95,10 @@ endforeach()
 foreach(name kv_service replicated_counter)
   troupe_released_example(${name} 0.7 0c384e42)
 endforeach()
+# Only caf_1_account is left out, because it needs CAF 1.1.
+foreach(name bank client counter failover_test foreign_world kv_service locks raft_peer replicated_counter sqlite)
+  troupe_example_from_history(${name} 0.8 4875fbbd)
+endforeach()
 
 # A rolling upgrade needs the old program itself. These tests skip in a clone without history.
 function(troupe_released_upgrades release commit)
@@ -98,7 +114,7 @@ function(troupe_released_upgrades release commit)
                          "--test-case=A ${cluster} of release ${release} upgrades*")
     # A filter that matches no test case would pass.
     set_tests_properties("released: ${upgrade}" PROPERTIES ENVIRONMENT TROUPE_OLD_PROGRAM=${old}/troupe TIMEOUT 900
-                         SKIP_REGULAR_EXPRESSION "skipped: this test needs" FAIL_REGULAR_EXPRESSION "test cases: +0 ")
+                         FAIL_REGULAR_EXPRESSION "test cases: +0 ")
   endforeach()
 endfunction()
 
@@ -108,3 +124,4 @@ troupe_released_upgrades(0.4 b1b3121b cluster "sharded cluster with TLS" "full c
 troupe_released_upgrades(0.5 95e6fb1e cluster "sharded cluster with TLS" "full cache")
 troupe_released_upgrades(0.6 8919122e cluster "sharded cluster with TLS" "full cache")
 troupe_released_upgrades(0.7 0c384e42 cluster "sharded cluster with TLS" "full cache")
+troupe_released_upgrades(0.8 4875fbbd cluster "sharded cluster with TLS" "full cache")
