@@ -30,6 +30,8 @@ public:
   [[nodiscard]] std::vector<char> take_output() { return std::exchange(output_, {}); }
   /// Returns whether no further request will be taken.
   [[nodiscard]] bool is_over() const { return is_over_ || has_failed(); }
+  /// Returns whether the client uses no TLS.
+  [[nodiscard]] bool is_plain() const { return !tls_ || tls_->state() == tls::session::phase::plain; }
   /// Returns whether the client uses TLS without the certificate that the rule asks for.
   [[nodiscard]] bool lacks_certificate() const;
   [[nodiscard]] bool has_certificate() const { return tls_ && tls_->has_certificate(); }
@@ -38,7 +40,6 @@ public:
 
 private:
   [[nodiscard]] bool has_failed() const { return tls_ && tls_->state() == tls::session::phase::failed; }
-  [[nodiscard]] bool is_plain() const { return !tls_ || tls_->state() == tls::session::phase::plain; }
   void refuse(const response& why);
 
   tls_mode mode_;

@@ -112,6 +112,9 @@ std::variant<resp::report_request, response> routes::route(const request& what, 
   resp::report_request wanted{found->second};
   if (resp::is_probe(wanted.subject))
     return wanted;
+  // This precedes the login's check, since a 401 would make a browser send the password in plain text.
+  if (from.lacks_tls && !is_loopback(from.address))
+    return text_response(403, "this node serves other hosts by TLS only; use https://, or --tls-ca");
   if (from.lacks_certificate)
     return text_response(403, "this node asks for a client certificate; troupe cert client makes one");
   if (!what.authorization.empty() && !read_login(what.authorization, wanted))

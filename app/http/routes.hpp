@@ -17,6 +17,7 @@ struct caller {
   endpoint address;
   bool has_certificate = false;
   bool lacks_certificate = false; ///< It uses TLS without the certificate that this node asks for.
+  bool lacks_tls = false;         ///< It uses no TLS, and this node asks other hosts for that.
 };
 
 /// Returns the report of a node that has not opened its data yet. It knows no users, so anybody may read this.

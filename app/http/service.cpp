@@ -209,7 +209,9 @@ private:
       respond(one, routes_.route_locally(what, one->address, options_.handler));
       return true;
     }
-    auto routed = routes_.route(what, {one->address, one->bytes.has_certificate(), one->bytes.lacks_certificate()});
+    const caller from{one->address, one->bytes.has_certificate(), one->bytes.lacks_certificate(),
+                      options_.other_hosts_need_tls && one->bytes.is_plain()};
+    auto routed = routes_.route(what, from);
     auto* wanted = std::get_if<resp::report_request>(&routed);
     if (wanted == nullptr) {
       respond(one, std::get<response>(routed));

@@ -25,6 +25,7 @@ struct service_options {
   /// Takes the node's place, on the service's thread. It gets all requests but those for `/`, POST included.
   /// The service then refuses every client that is not on loopback, or that names another host.
   std::function<response(const request&)> handler = {};
+  bool other_hosts_need_tls = false; ///< With `tls_mode::allow`: only probes and loopback clients may be plain.
 };
 
 /// Serves `/`, `/status`, `/metrics` and the probes. Until `attach`, it reports that the node is starting.

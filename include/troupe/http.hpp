@@ -14,9 +14,11 @@ namespace troupe {
 /// Who may read more than the probes. Without a password, those are clients on loopback and clients with a
 /// certificate. `node_config::insecure` then admits everybody.
 struct http_access {
-  std::string password = {};              ///< Of the user `default`, by Basic authentication.
-  tls_mode tls = tls_mode::off;           ///< Uses `node_config::certificates`.
-  bool wants_client_certificates = false; ///< Needs `tls_mode::require`.
+  std::string password = {}; ///< Of the user `default`, by Basic authentication.
+  /// Uses `node_config::certificates`. By default the port follows `node_config::tls`, but probes and loopback clients
+  /// may stay plain. `require` demands TLS of those too, and `allow` of nobody.
+  tls_mode tls = tls_mode::off;
+  bool wants_client_certificates = false; ///< Needs `tls_mode::require` in `tls`.
 };
 
 /// Returns the value for `node_config::http`. `listen` is `HOST:PORT`. Give it to all nodes, so that each reports to

@@ -1,9 +1,13 @@
 // troupe::http within a process. tests/examples/upgrade_test.py has the rest.
+#include "tests/hosts/network.hpp"
 #include "tests/library/jobs.hpp"
 #include "tests/library/nodes.hpp"
+#include "tests/security/certificates.hpp"
 #include "tests/support/http_get.hpp"
 #include "troupe/http.hpp"
 #include "troupe/shards.hpp"
+
+#include <cstdio>
 
 namespace troupe::library {
 
@@ -28,6 +32,63 @@ TEST_CASE("An embedded node's HTTP port asks for its password, and closes with t
   CHECK(code_of("/livez", "") == "closed");
   address = "nowhere";
   CHECK_THROWS_AS(one.start(0), std::invalid_argument);
+}
+
+TEST_CASE("An embedded node that requires TLS serves other hosts only its probes in plain text") {
+  if (const auto why = testing::no_network_because())
+    return static_cast<void>(std::printf("skipped: this test needs network namespaces: %s\n", why->c_str()));
+  const testing::host_network network{2};
+  const testing::inside at_node{network.at(1)};
+  const testing::test_authority ca;
+  const auto trusting = ca.trusted_by({});
+  const std::string login = "Authorization: Basic OnB3\r\n"; // :pw
+  const auto from_afar = [&](const std::string& path, const std::string& headers, const tls::shared_credentials& own) {
+    const testing::inside at_client{network.at(2)};
+    const auto response = http_get(testing::host_network::address_of(1) + ":8080", path, headers, own);
+    return response.empty() ? "closed" : response.substr(9, 3);
+  };
+  nodes_of<replicated<jobs_1>> one{1};
+  const auto start = [&](tls_mode of_links, const http_access& access, bool is_insecure = false) {
+    one.adjust = [&](node_config& config) {
+      config.tls = of_links;
+      config.insecure = is_insecure;
+      config.certificates = ca.write(one.disk / "tls", ca.node(1));
+      config.http = serve_http("0.0.0.0:8080", access);
+    };
+    one.start(0);
+    REQUIRE(eventually([&] { return from_afar("/readyz", "", nullptr) == "200"; }));
+  };
+
+  start(tls_mode::require, {.password = "pw"});
+  for (const auto* probe : {"/livez", "/readyz", "/startupz"}) {
+    CHECK(from_afar(probe, "", nullptr) == "200");
+    CHECK(from_afar(probe, "", trusting) == "200");
+  }
+  for (const auto* path : {"/", "/status", "/metrics"}) {
+    CAPTURE(path);
+    CHECK(from_afar(path, login, nullptr) == "403");
+    CHECK(from_afar(path, login + "Host: localhost\r\n", nullptr) == "403");
+    CHECK(from_afar(path, "", nullptr) == "403"); // After a 401, a browser would send the password.
+    CHECK(from_afar(path, "", trusting) == "401");
+    CHECK(from_afar(path, login, trusting) == "200");
+    CHECK(http_get("127.0.0.1:8080", path, login).substr(9, 3) == "200");
+    CHECK(http_get("127.0.0.1:8080", path, login + "Host: proxy.example\r\n").substr(9, 3) == "200");
+  }
+
+  start(tls_mode::require, {}); // Protected mode holds with TLS, too.
+  CHECK(from_afar("/status", "", trusting) == "403");
+
+  start(tls_mode::require, {}, true);
+  CHECK(from_afar("/status", "", nullptr) == "403");
+  CHECK(from_afar("/status", "", trusting) == "200");
+
+  // Both ways of moving clients to TLS one by one.
+  for (const auto& [of_links, of_http] :
+       {std::pair{tls_mode::require, tls_mode::allow}, {tls_mode::allow, tls_mode::off}}) {
+    start(of_links, {.password = "pw", .tls = of_http});
+    CHECK(from_afar("/status", login, nullptr) == "200");
+    CHECK(from_afar("/status", login, trusting) == "200");
+  }
 }
 
 TEST_CASE("A sharded node that is embedded reports its shards over HTTP") {
