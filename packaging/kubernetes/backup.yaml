@@ -1,6 +1,7 @@
 # A daily backup of the cluster in troupe.yaml, onto a volume of its own. See docs/operate/backup.md.
-# The user `default` administers from loopback only. So first run this command in `kubectl exec -it troupe-0 -- redis-cli --askpass`:
+# The user `default` administers from loopback only. So first make a user in a pod:
 #
+#   kubectl exec -it troupe-0 -- redis-cli --tls --cacert /etc/troupe/certificates/ca.crt --askpass
 #   ACL SETUSER backup on '>PASSWORD' +troupe|backup
 #
 # Then: kubectl create secret generic troupe-backup-password --from-file=password=FILE

@@ -190,9 +190,7 @@ spec:
             - --data=/var/lib/troupe
             - --tls-cert=/etc/troupe/certificates/$(POD_NAME).crt
             - --tls-key=/etc/troupe/certificates/$(POD_NAME).key
-            - --tls-ca=/etc/troupe/certificates/ca.crt
-            - --tls-crl=/etc/troupe/certificates/ca.crl
-            - --tls-clients=allow
+            - --tls-clients=require
             - --max-memory=1GiB
             - --log-format=json
           env:
@@ -202,7 +200,9 @@ spec:
             - name: ZONE # Kubernetes copies this label from the pod's machine since 1.35.
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
-            # With these two, `kubectl exec troupe-0 -- troupe status` needs no flags.
+            # The node and the other verbs read these. So `kubectl exec troupe-0 -- troupe status` needs no flags.
+            - {name: TROUPE_TLS_CA, value: /etc/troupe/certificates/ca.crt}
+            - {name: TROUPE_TLS_CRL, value: /etc/troupe/certificates/ca.crl}
             - {name: TROUPE_PASSWORD_FILE, value: /etc/troupe/password/password}
             - {name: TROUPE_AT, value: "127.0.0.1:6379"}
           ports:
@@ -213,16 +213,16 @@ spec:
           # A pod is not ready before its replicas of shards have caught up, so an update waits for them.
           # It gets an hour for that, or to wait for its name or for a ticket.
           startupProbe:
-            httpGet: {path: /startupz, port: http}
+            httpGet: {path: /startupz, port: http, scheme: HTTPS}
             periodSeconds: 2
             timeoutSeconds: 4
             failureThreshold: 1800
           livenessProbe:
-            httpGet: {path: /livez, port: http}
+            httpGet: {path: /livez, port: http, scheme: HTTPS}
             timeoutSeconds: 4
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /readyz, port: http, scheme: HTTPS}
             periodSeconds: 2
             timeoutSeconds: 4
           resources:

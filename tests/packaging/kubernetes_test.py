@@ -1,5 +1,7 @@
 """Plays the manifest's own command line and probes, and the commands of docs/operate/kubernetes.md."""
 
+import contextlib
+import http.client
 import itertools
 import json
 import os
@@ -13,7 +15,7 @@ import redis
 import yaml
 
 from pods import Pod, shell, write_secret
-from support import PROGRAM, TOP, Case, enter_namespaces, json_lines, main, run, until
+from support import PROGRAM, TOP, Case, blocks, enter_namespaces, json_lines, main, run, until
 
 MANIFEST = list(yaml.safe_load_all((TOP / "packaging/kubernetes/troupe.yaml").read_text()))
 SHARDED = list(yaml.safe_load_all((TOP / "packaging/kubernetes/troupe-sharded.yaml").read_text()))
@@ -27,9 +29,7 @@ NUMBERS = itertools.count(2)
 
 
 def documented(heading, block=0):
-    """Returns a block of commands under a heading of the manual."""
-    section = (TOP / "docs/operate/kubernetes.md").read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
-    return re.findall(r"(?:^    .*\n)+", section, re.MULTILINE)[block]
+    return blocks("kubernetes.md", heading)[block]
 
 
 class StatefulSet(Case):
@@ -91,10 +91,17 @@ class StatefulSet(Case):
         self.await_ready()
         self.client(0).set("greeting", "hello")
 
-    def client(self, ordinal):
+    def client(self, ordinal, uses_tls=True):
         [service] = (each for each in MANIFEST if (each["kind"], each["metadata"]["name"]) == ("Service", "troupe"))
-        return self.enterContext(redis.Redis(self.pods[ordinal].address, service["spec"]["ports"][0]["port"],
-                                             password=(self.dir / "work/password").read_text().strip()))
+        return self.enterContext(redis.Redis(
+            self.pods[ordinal].address, service["spec"]["ports"][0]["port"], ssl=uses_tls, ssl_check_hostname=False,
+            ssl_ca_certs=self.dir / "work/certs/ca.crt", password=(self.dir / "work/password").read_text().strip()))
+
+    def require_tls_of_clients(self):
+        self.assertRaises(redis.RedisError, self.client(0, uses_tls=False).get, "greeting")
+        with contextlib.closing(http.client.HTTPConnection(self.pods[0].address, 8080)) as plain:
+            plain.request("GET", "/metrics")
+            self.assertIn(b"TLS only", plain.getresponse().read())
 
     def await_voters(self, count):
         self.await_ready()
@@ -136,6 +143,15 @@ class StatefulSet(Case):
             self.assertEqual(pod.exit_codes, [])
         self.await_voters(3)
 
+    def test_clients_need_tls_and_the_manual_makes_a_user(self):
+        self.start_all()
+        self.require_tls_of_clients()
+        [command] = re.findall("kubectl exec -it .* --askpass", (TOP / "docs/operate/kubernetes.md").read_text())
+        self.assertIn(command, (TOP / "packaging/kubernetes/backup.yaml").read_text())
+        self.assertTrue(self.execute(f"{command} acl setuser ops on '>secret' <password"))
+        self.assertTrue(self.client(1).execute_command("AUTH", "ops", "secret"))
+        self.assertNotIn("overrides", self.pods[0].log.read_text())
+
     def test_a_pod_serves_ipv6_too(self):
         if not Path("/proc/net/if_inet6").exists():
             self.skipTest("it needs IPv6")
@@ -152,11 +168,12 @@ class StatefulSet(Case):
             pod = self.recreate(1, loses_volume=True)
             self.publish_names()
             self.assertIn("troupe member replace 2", self.await_event(pod, "waiting_for_ticket")["remedy"])
-            self.assertTrue(self.execute("echo oops | kubectl exec -i troupe-1 -- dd of=/var/lib/troupe/ticket"))
+            self.assertTrue(self.execute("echo oops |" + documented("A lost volume").split("|")[1]))
             self.await_event(pod, "waiting_for_ticket", "holds no ticket")
             self.until(lambda: self.execute(documented("A lost volume")))
             self.await_voters(3)
             self.assertEqual(pod.exit_codes, [5])
+            self.assertEqual((pod.volume / "ticket").stat().st_mode & 0o777, 0o600)
         self.recreate(1)
         self.publish_names()
         self.await_voters(3)
@@ -195,6 +212,7 @@ class StatefulSet(Case):
         self.await_event(pod, "not_founded")
         self.until(lambda: self.execute(documented("Add a pod", 1)))
         self.await_voters(4)
+        self.assertEqual((pod.volume / "ticket").stat().st_mode & 0o777, 0o600)
         for ordinal in (3, 0):
             self.recreate(ordinal)
             self.publish_names()
@@ -212,6 +230,7 @@ class StatefulSet(Case):
         self.until(lambda: self.execute("kubectl exec troupe-0 -- troupe status --wait"))
         self.client(0).set("greeting", "hello")
         self.assertEqual(self.client(5).get("greeting"), b"hello")
+        self.require_tls_of_clients()
 
         def zones():
             shards = json.loads(self.client(0).execute_command("TROUPE", "STATUS"))["shards"]

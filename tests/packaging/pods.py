@@ -4,11 +4,13 @@ As a program it is `kubectl`, with only `exec`, `create secret generic` and `rep
 The cluster is a directory, which CLUSTER names. Names come from a hosts file, and no route leads elsewhere.
 """
 
+import functools
 import http.client
 import json
 import os
 import re
 import shutil
+import ssl
 import subprocess
 import sys
 import tempfile
@@ -92,7 +94,10 @@ class Pod:
         """Returns the HTTP status of the manifest's probe, or None."""
         probe = self.container[kind + "Probe"]
         [port] = (each["containerPort"] for each in self.container["ports"] if each["name"] == probe["httpGet"]["port"])
-        connection = http.client.HTTPConnection(self.address, port, timeout=probe["timeoutSeconds"])
+        connect = http.client.HTTPConnection
+        if probe["httpGet"].get("scheme") == "HTTPS":  # The kubelet checks no certificate.
+            connect = functools.partial(http.client.HTTPSConnection, context=ssl._create_unverified_context())
+        connection = connect(self.address, port, timeout=probe["timeoutSeconds"])
         try:
             connection.request("GET", probe["httpGet"]["path"])
             return connection.getresponse().status
@@ -115,10 +120,11 @@ class Pod:
 
 def kubectl(cluster, words):
     match words:
-        case ["exec", "-i", pod, "--", *command] | ["exec", pod, "--", *command]:
+        case ["exec", "-i" | "-it", pod, "--", *command] | ["exec", pod, "--", *command]:
             entry = json.loads((cluster / f"{pod}.json").read_text())
             first = subprocess.check_output(["pgrep", "--parent", str(entry["parent"])], text=True).strip()
-            if "-i" not in words[:2]:
+            os.umask(0o022)
+            if words[1] == pod:
                 os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
             os.execvp("nsenter", ["nsenter", "--target", first, "--net", "--uts", "--mount", "--pid", "--root", "--wd",
                                   "--setuid", entry["user"][0], "--setgid", entry["user"][1],

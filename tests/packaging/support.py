@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -40,6 +41,12 @@ def until(condition, what):
         assert time.monotonic() < deadline, what()
         time.sleep(0.1)
     return result
+
+
+def blocks(page, heading):
+    """Returns the indented blocks under a heading of a page in docs/operate."""
+    section = (TOP / "docs/operate" / page).read_text().split(f"## {heading}\n")[1].split("\n## ")[0]
+    return re.findall(r"(?:^    .*\n)+", section, re.MULTILINE)
 
 
 def json_lines(path):
