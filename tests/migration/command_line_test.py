@@ -29,6 +29,11 @@ class LostOutput(Case):
         super().setUp()
         [self.node] = self.cluster(1, level=NEWEST_LEVEL)
         self.node("SET", "note", "two\nlines")
+        self.newcomer = f"127.0.0.1:{free_port()}"  # A lone node adds a member only with a longer --peers.
+        self.node.kill()
+        self.node.arguments[self.node.arguments.index("--peers") + 1] += f",2={self.newcomer}"
+        self.node.start()
+        wait_for(lambda: self.node("GET", "note"), "the restart")
         self.at, self.disk = f"--at {self.node.address} --timeout 120s", f"data-{self.node.port}"
 
     def check_verbs(self, redirection):
@@ -37,7 +42,7 @@ class LostOutput(Case):
         for line in ["status", "status --output json", "status --watch", "member list", "upgrade finish",
                      "backup f.rdb", "restore f.rdb --replace", "bench --duration 100ms",
                      f"import --from {self.source().address} --flush --finish",
-                     f"member add 2 127.0.0.1:{free_port()}"]:
+                     f"member add 2 {self.newcomer}"]:
             lose(f"{line} {self.at}")
         lose(f"member remove 2 {self.at}", 6)
         self.node.kill()
@@ -82,7 +87,7 @@ class LostOutput(Case):
         check(self, "cert init", 0, "made")
         check(self, "cert client --name ada", 0, "made")
         for line, syncs in [(f"backup f.rdb {self.at}", 2), (f"backup - {self.at} >g.rdb", 1),
-                            (f"member add 2 127.0.0.1:{free_port()} --ticket t {self.at}", 2),
+                            (f"member add 2 {self.newcomer} --ticket t {self.at}", 2),
                             ("cert node --id 1", 2), ("cert revoke --name ada", 3)]:
             for number in range(1, syncs + 1):
                 (self.folder / "disk.fail-at").write_text(str(number))

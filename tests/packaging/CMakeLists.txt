@@ -11,3 +11,4 @@ troupe_packaging_test(manuals_test.py "man pages and completions have every comm
 troupe_packaging_test(container_test.py "process 1, another user, the journal, and sockets in a cgroup")
 troupe_packaging_test(node_test.py "the JSON log, the Unix socket, and TLS files that change")
 troupe_packaging_test(image_test.py "variables and files override the default command of the image")
+troupe_packaging_test(install_test.py "the first cluster of the manual asks for TLS and a password")

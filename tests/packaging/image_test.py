@@ -1,6 +1,7 @@
 """The image's default command with variables and files. A temporary directory stands in for /var/lib/troupe."""
 
 import json
+import os
 import re
 import shutil
 import socket
@@ -9,7 +10,7 @@ from pathlib import Path
 
 import redis
 
-from support import PROGRAM, TOP, Case, enter_namespaces, main, run, until
+from support import PROGRAM, TOP, Case, blocks, enter_namespaces, main, run, until
 
 COMMAND = json.loads(re.findall(r"^CMD (.*)", (TOP / "packaging/Dockerfile").read_text(), re.MULTILINE)[0])
 # Stands in for a kernel without IPv6.
@@ -20,6 +21,9 @@ NO_IPV6 = """#include <errno.h>
 int socket(int family, int type, int protocol) {
   return family == AF_INET6 ? (errno = EAFNOSUPPORT, -1) : syscall(SYS_socket, family, type, protocol);
 }
+"""
+# Stands in for `docker exec [OPTION...] troupe COMMAND...`, and notes its arguments.
+DOCKER_EXEC = """docker() { echo "$@" >>arguments; until [ "$1" = troupe ]; do shift; done; "${@:2}"; }
 """
 
 
@@ -50,6 +54,12 @@ class Image(Case):
 
     def tool(self, *words, port=6379):
         return run(PROGRAM, *words, f"--at=127.0.0.1:{port}", env={"TROUPE_REQUIREPASS": "secret"})
+
+    def follow(self, commands, **variables):
+        """Runs commands of the manual. `variables` are those of the container."""
+        variables = {f"TROUPE_{name}": str(value) for name, value in {"REQUIREPASS": "secret", **variables}.items()}
+        return run("bash", "-eo", "pipefail", "-c", DOCKER_EXEC + commands, cwd=self.dir, umask=0o022,
+                   env={"PATH": f"{Path(PROGRAM).parent}:{os.environ['PATH']}", **variables})
 
     def kill(self):
         self.node.kill()
@@ -86,8 +96,50 @@ class Image(Case):
         self.assertIn("ready id=7 client=127.0.0.1:7007 peer=127.0.0.1:7107", self.log.read_text())
         self.assertTrue((self.volume / "identity").exists())
 
+    def test_the_manual_administers_it_without_showing_a_secret(self):
+        self.serve()
+        self.follow(blocks("containers.md", "Administer it")[0])
+        self.assertNotIn("secret", (self.dir / "arguments").read_text())
+        self.assertTrue(self.enterContext(redis.Redis("127.0.0.1", username="ops", password="secret")).set("a", 1))
+        self.assertEqual((self.dir / "troupe.rdb").stat().st_mode & 0o777, 0o600)
+
+    def test_the_manual_grows_it_to_three_nodes(self):
+        self.serve(DATA=self.volume).set("order", "paid")
+        self.kill()
+        hosts = self.dir / "hosts"  # Docker publishes a name only when its container starts.
+        hosts.write_text("127.0.0.1 localhost\n")
+        run("mount", "--bind", hosts, "/etc/hosts")  # In this test's own namespaces.
+        self.addCleanup(run, "umount", "--lazy", "/etc/hosts")
+        run(PROGRAM, "cert", "init", "--dir", self.dir)
+
+        def start(number, name, **variables):
+            run("ip", "address", "add", f"10.0.0.{number}/32", "dev", "lo")
+            with hosts.open("a") as names:
+                print(f"10.0.0.{number} {name}", file=names)
+            run(PROGRAM, "cert", "node", "--id", str(number), "--dir", self.dir)
+            files = {"CERT": f"node-{number}.crt", "KEY": f"node-{number}.key", "CA": "ca.crt", "CRL": "ca.crl"}
+            secured = {f"TLS_{kind}": self.dir / file for kind, file in files.items()}
+            self.log = self.dir / f"{name}.log"
+            self.start(**secured, **variables)
+            return secured
+
+        longer_list, invitation = blocks("containers.md", "Grow to three nodes")
+        first = start(1, "troupe", DATA=self.volume, PEERS=longer_list.split("TROUPE_PEERS=")[1].strip())
+        wait = "troupe status --wait --timeout=120s --at=127.0.0.1:6379"
+        for number in 2, 3:
+            self.follow(f"{wait}\n{invitation.replace('2 troupe-2', f'{number} troupe-{number}')}", **first)
+            ticket = (self.dir / "2.ticket").rename(self.dir / f"ticket-{number}")
+            self.assertEqual(ticket.stat().st_mode & 0o777, 0o600)
+            start(number, f"troupe-{number}", TICKET=ticket, DATA=self.dir / str(number), CLIENT=f"[::]:700{number}")
+        until(lambda: self.follow("troupe member list --at=127.0.0.1:6379", **first).count("voter") == 3,
+              self.log.read_text)
+        third = redis.Redis("127.0.0.1", 7003, password="secret", ssl=True, ssl_ca_certs=first["TLS_CA"])
+        self.assertEqual(self.enterContext(third).get("order"), b"paid")
+
     def test_a_ticket_overrides_the_default_id_and_peers(self):
         self.serve(DATA=self.volume).set("order", "paid")
+        self.kill()
+        self.serve(DATA=self.volume, PEERS="1=127.0.0.1:7100,2=127.0.0.1:7102")
         ticket = self.dir / "ticket"
         self.tool("member", "add", "2", "--address=127.0.0.1:7102", "--learner", "--ticket", ticket)
         self.assertEqual(self.serve(port=7002, TICKET=ticket, CLIENT="127.0.0.1:7002").get("order"), b"paid")

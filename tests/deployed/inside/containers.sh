@@ -38,9 +38,10 @@ serves 6379
 prints NOAUTH env -u REDISCLI_AUTH redis-cli get greeting
 prints OK redis-cli config set notify-keyspace-events Ex
 prints NOPERM redis-cli acl setuser stranger
-prints OK documented 'docker exec -e REDISCLI_AUTH'
+prints OK documented 'echo .acl setuser'
 prints OK redis-cli set greeting hello
-documented 'docker exec troupe troupe backup' 2>/dev/null
+documented '(umask 077; docker exec troupe troupe backup' 2>/dev/null
+prints '^600$' stat -c %a troupe.rdb
 prints ^REDIS head -c 5 troupe.rdb
 docker rm --force troupe >/dev/null
 documented 'docker run -d' >/dev/null

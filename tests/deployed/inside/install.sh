@@ -1,5 +1,6 @@
 # shellcheck shell=bash
-# Follows docs/operate/install.md. Node 1 is the package's unit, and two copies of it stand for the other machines.
+# Follows docs/operate/install.md, with `insecure`. tests/packaging/install_test.py has its certificates and password.
+# Node 1 is the package's unit, and two copies of it stand for the other machines.
 # shellcheck source=tests/deployed/inside/common.sh
 source /share/inside/common.sh
 
