@@ -1,7 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
 project(caf_1_account LANGUAGES CXX)
 find_package(CAF 1.1 REQUIRED)
-find_package(troupe 0.8 REQUIRED)
+find_package(troupe 0.9 REQUIRED)
 add_executable(caf_1_account account.cpp)
 target_link_libraries(caf_1_account PRIVATE troupe::troupe)
 target_compile_options(caf_1_account PRIVATE -Wall -Wextra)
