@@ -5,6 +5,7 @@
 #include "messages/wire.hpp"
 #include "troupe/replicated_machine.hpp"
 
+#include <algorithm>
 #include <map>
 #include <stdexcept>
 
@@ -27,14 +28,24 @@ std::string encode_layouts(const state_machine& machine, program_version highest
   return has_any ? bytes : std::string{};
 }
 
+std::vector<std::uint64_t> take_layout(wire_reader& in) {
+  std::vector<std::uint64_t> layout;
+  for (auto left = in.take<std::uint32_t>(); left > 0 && in.sound(); --left)
+    layout.push_back(in.take<std::uint64_t>());
+  return layout;
+}
+
 void require_layouts(const state_machine& machine, std::string_view recorded, program_version used) {
   wire_reader in{recorded};
-  for (unsigned version = 1; version <= used; ++version) {
-    std::vector<std::uint64_t> layout;
-    for (auto left = in.take<std::uint32_t>(); left > 0 && in.sound(); --left)
-      layout.push_back(in.take<std::uint64_t>());
-    require_layout(machine, static_cast<program_version>(version), layout);
-  }
+  for (unsigned version = 1; version <= used; ++version)
+    require_layout(machine, static_cast<program_version>(version), take_layout(in));
+}
+
+/// Returns whether `own` begins with `former`, and may still have a new field in between.
+/// Such a field pushes the former last one among those that look appended.
+bool may_hide_insertion(const std::vector<std::uint64_t>& former, const std::vector<std::uint64_t>& own) {
+  const auto [unmatched, appended] = std::ranges::mismatch(former, own);
+  return !former.empty() && unmatched == former.end() && std::find(appended, own.end(), former.back()) != own.end();
 }
 
 using typed_parts::message_layout;
@@ -110,6 +121,23 @@ void check_and_record_layouts(file_system& files, const std::string& path, const
   }
   if (own != recorded)
     write_record(files, path, own);
+}
+
+void check_new_fields(file_system& files, const std::string& path, const state_machine& machine, program_version used) {
+  const auto recorded = read_record(files, path);
+  wire_reader in{recorded};
+  for (unsigned version = 1; version <= used; ++version) {
+    const auto former = take_layout(in);
+    if (may_hide_insertion(former, machine.saved_layout(static_cast<program_version>(version))))
+      throw std::runtime_error{
+          "the state has a new field without a conversion, and its type is that of the former last field, number "
+          + std::to_string(former.size())
+          + ". If it was inserted, it would take another field's stored value. Nothing is lost. Run the former "
+            "program, or keep the former struct and give the new one `using version = troupe::state_version<"
+          + std::to_string(version + 1)
+          + ", former>` and a `convert`. Only if all new fields are behind the former ones, you may instead delete "
+          + path};
+  }
 }
 
 void check_message_layouts(file_system& files, const std::string& path, const state_machine& machine,

@@ -21,6 +21,10 @@ void write_record(file_system& files, const std::string& path, const std::string
 void check_and_record_layouts(file_system& files, const std::string& path, const state_machine& machine,
                               program_version used, program_version highest);
 
+/// Throws `std::runtime_error` if a version up to `used` has more fields than recorded, and the types do not prove that
+/// they are appended. Writes nothing.
+void check_new_fields(file_system& files, const std::string& path, const state_machine& machine, program_version used);
+
 /// Throws `std::runtime_error` if a replicated actor has changed the recorded layout of a tag that the versions up to
 /// `used` store. Writes nothing.
 void check_message_layouts(file_system& files, const std::string& path, const state_machine& machine,

@@ -301,6 +301,67 @@ TEST_CASE("A changed message of the shards is refused before any write") {
   start(adds_one{});
 }
 
+// -- new fields ------------------------------------------------------------------------------------------------------
+
+/// Its command sets the field at `Limit`, and returns the former value.
+template <std::size_t Limit, class... Fields>
+struct account {
+  using messages = tags<tag<"limit", int>>;
+  int handle(int to) { return std::exchange(std::get<Limit>(fields), to); }
+  friend auto inspect(auto& f, account& x) { return std::apply(f, x.fields); }
+  std::tuple<Fields...> fields;
+};
+using first_account = account<2, char, int, int>;
+using inserted_account = account<3, char, int, int, int>;
+
+struct converted_account : inserted_account {
+  using version = state_version<2, first_account>;
+  static converted_account convert(const first_account& old) {
+    converted_account made;
+    made.handle(std::get<2>(old.fields));
+    return made;
+  }
+};
+
+TEST_CASE("A field that may have been inserted is refused before any write, and each remedy works") {
+  one_host host;
+  const auto file = host.own.data_directory + "/layout";
+  auto first = host.run<first_account>();
+  REQUIRE(one_host::ask<first_account>(*first, 5000) == 0);
+  first->snapshot();
+  first->backup(host.disk / "backup");
+  first.reset();
+  const auto refusal = host.refusal_of([&] { host.run<inserted_account>(); });
+  CHECK(refusal == Contains("the former last field, number 3"));
+  CHECK(refusal == Contains("troupe::state_version<2, former>"));
+  CHECK(refusal == Contains(("delete " + file).c_str()));
+  CHECK(host.refusal_of([&] { host.run<account<4, char, int, int, char, int>>(); }) == Contains("number 3"));
+
+  const auto limit_in = [&]<class State>(State) { return one_host::ask<State>(*host.run<State>(), 5000); };
+  using appended_account = account<2, char, int, int, int>;
+  SUBCASE("the former program") {
+    CHECK(limit_in(first_account{}) == 5000);
+  }
+  SUBCASE("a version") {
+    CHECK(limit_in(converted_account{}) == 5000);
+    CHECK(limit_in(converted_account{}) == 5000);
+  }
+  SUBCASE("the field is at the end") {
+    REQUIRE(fs::remove(file));
+    CHECK(limit_in(appended_account{}) == 5000);
+    CHECK(limit_in(appended_account{}) == 5000);
+  }
+  SUBCASE("a backup has no record") {
+    host.own.data_directory = host.disk / "restored";
+    replicated<appended_account>::restore(host.disk / "backup", {{host.own.id, host.own.data_directory}},
+                                          host.own.cluster);
+    CHECK(limit_in(appended_account{}) == 5000);
+  }
+  SUBCASE("the type of any other field may be appended") {
+    CHECK(limit_in(account<2, char, int, int, char>{}) == 5000);
+  }
+}
+
 // -- interfaces ------------------------------------------------------------------------------------------------------
 
 struct peer_host : one_host {

@@ -264,7 +264,7 @@ TEST_CASE("A changed state is reported without a snapshot too, but appended fiel
   using changed = replicated<state_with<float>>;
   CHECK(node{one.system, config, std::make_shared<replicated_machine<state_with<int>>>()}.read("").get().is_answered());
   CHECK_THROWS_WITH((changed{one.system, config}), Contains("changed without a conversion: its field 1"));
-  CHECK_NOTHROW(replicated<state_with<int, int>>{one.system, config});
+  CHECK_NOTHROW(replicated<state_with<int, char>>{one.system, config});
   CHECK_THROWS_WITH((first{one.system, config}), Contains("its field 2"));
   CHECK(std::filesystem::remove(file));
   CHECK_NOTHROW(first{one.system, config});
@@ -286,7 +286,8 @@ TEST_CASE("A changed state of the shards is reported at the start, but an append
   };
   start(state_with<int>{});
   CHECK_THROWS_WITH(start(state_with<float>{}), Contains("changed without a conversion: its field 1"));
-  start(state_with<int, int>{});
+  CHECK_THROWS_WITH(start(state_with<int, int>{}), Contains("/shard-layout"));
+  start(state_with<int, char>{});
 }
 
 TEST_CASE("An exception names its place and the way back, and a mended program passes the entry") {
