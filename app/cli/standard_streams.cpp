@@ -4,7 +4,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <cerrno>
 #include <cstdio>
+#include <cstring>
 #include <iostream>
 
 namespace troupe {
@@ -29,6 +31,17 @@ std::string_view why_stdout_damages_files() {
   if (S_ISREG(out.st_mode) && out.st_size > 0 && (::fcntl(STDOUT_FILENO, F_GETFL) & O_APPEND) != 0)
     return "stdout appends to a file that is not empty; name a new file";
   return {};
+}
+
+// The file may belong to another user, as under sudo. A backup must still be made then.
+void make_stdout_private() {
+  struct stat out {};
+  if (::fstat(STDOUT_FILENO, &out) != 0 || !S_ISREG(out.st_mode) || (out.st_mode & 077) == 0
+      || ::fchmod(STDOUT_FILENO, 0600) == 0)
+    return;
+  const std::string_view cause = std::strerror(errno);
+  std::cerr << "troupe: warning: other users have access to the file of stdout, and its mode cannot be changed ("
+            << cause << "); run chmod 600 on it, and use umask 077 next time\n";
 }
 
 bool is_stdout_discarded() {

@@ -12,6 +12,9 @@ namespace troupe {
 /// Returns why a binary file on stdout would be damaged, with a remedy. Empty if it would not.
 [[nodiscard]] std::string_view why_stdout_damages_files();
 
+/// Gives stdout mode 600 if it is a regular file, before a secret is written. Warns on stderr if others keep access.
+void make_stdout_private();
+
 /// Returns whether stdout is /dev/null.
 [[nodiscard]] bool is_stdout_discarded();
 

@@ -52,6 +52,8 @@ backup_file::backup_file(std::string path) : path_{std::move(path)} {
   if (is_stdout()) {
     descriptor_ = STDOUT_FILENO;
     trouble_ = why_stdout_damages_files();
+    if (trouble_.empty())
+      make_stdout_private();
     return;
   }
   struct stat found {};

@@ -6,6 +6,7 @@
 #include "app/cli/members/next_steps.hpp"
 #include "app/cli/members/shard_command.hpp"
 #include "app/cli/promised_level.hpp"
+#include "app/cli/standard_streams.hpp"
 #include "app/cli/tool_client.hpp"
 #include "app/connection/refusals.hpp"
 #include "messages/phrases.hpp"
@@ -176,6 +177,8 @@ exit_code run_member(const member_settings& settings) {
   if (invites(settings) && !settings.ticket_file.empty() && settings.ticket_file != "-"
       && !file.emplace(settings.ticket_file).trouble().empty())
     return end_with(exit_code::failed, "not done: " + file->trouble());
+  if (invites(settings) && !file)
+    make_stdout_private();
   tool_client client{settings.at, settings.access, settings.timeout};
   // If what listens there does not even answer this, the change is certainly not made.
   const auto stays = [&](const node_status& each) {
