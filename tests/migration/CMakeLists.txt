@@ -1,6 +1,6 @@
 # Debian's Python has the client library, whichever comes first in PATH.
 foreach(file command_line_test.py procedures_test.py import_test.py backup_test.py restore_test.py replay_test.py
-             recover_test.py regions_test.py replicas_test.py)
+             recover_test.py regions_test.py replicas_test.py large_keys_test.py pause_test.py)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
   file(STRINGS ${file} classes REGEX "^class [A-Za-z]+\\(Case\\):")
   foreach(class ${classes})

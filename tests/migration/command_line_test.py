@@ -39,9 +39,11 @@ class LostOutput(Case):
     def check_verbs(self, redirection):
         def lose(line, code=1):
             check(self, f"{line} {redirection}", code, "the output is incomplete")
+        source = self.source()
+        source.disconnect()
         for line in ["status", "status --output json", "status --watch", "member list", "upgrade finish",
                      "backup f.rdb", "restore f.rdb --replace", "bench --duration 100ms",
-                     f"import --from {self.source().address} --flush --finish",
+                     f"import --from {source.address} --flush --finish",
                      f"member add 2 {self.newcomer}"]:
             lose(f"{line} {self.at}")
         lose(f"member remove 2 {self.at}", 6)
@@ -80,6 +82,22 @@ class LostOutput(Case):
         check(self, f"{recover} | cat >b.rdb", 0, "backup of 1 key")
         for name in "a.rdb", "b.rdb":
             check(self, f"backup --verify {name}", 0, "keys: 1,")
+
+    def test_a_secret_on_stdout_makes_only_a_regular_file_private(self):
+        def mode_after(line, name):
+            (self.folder / name).touch()
+            (self.folder / name).chmod(0o664)
+            check(self, f"{line} >{name}", 0, "")
+            return (self.folder / name).stat().st_mode & 0o777
+        os.mkfifo(self.folder / "pipe")
+        self.addCleanup(os.close, os.open(self.folder / "pipe", os.O_RDWR))
+        add = f"member add 2 127.0.0.1:{free_port()} {self.at}"
+        for line in f"backup - {self.at}", add:
+            self.assertEqual([mode_after(line, name) for name in ("file", "pipe")], [0o600, 0o664])
+        for line in f"backup f.rdb {self.at}", f"{add} --ticket t", f"member list {self.at}":
+            self.assertEqual(mode_after(line, "file"), 0o664)
+        self.node.kill()
+        self.assertEqual(mode_after(f"recover --to-backup - {self.disk}", "file"), 0o600)
 
     def test_each_failed_sync_of_a_file_or_its_folder_is_reported(self):
         faults = {"LD_PRELOAD": str(next(PROGRAMS.parent.rglob("*disk_shim.so"))), "DISK_FAULTS": "disk",

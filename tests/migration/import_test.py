@@ -17,6 +17,8 @@ SEED = int(os.environ.get("TROUPE_SEED", "1"))
 
 
 def start_import(case, source, nodes, *flags):
+    if "--finish" in flags:
+        case.stop_clients()
     return case.troupe("import", "--from", source.address, "--at", addresses(nodes), "--timeout", "120s", *flags)
 
 

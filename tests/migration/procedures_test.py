@@ -20,7 +20,7 @@ MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/operate"
 def commands_in(page, heading):
     """Returns the command lines between a heading and the next one."""
     text = (MANUAL / page).read_text().split(f"# {heading}\n")[1].split("\n#")[0]
-    return re.findall(r"^ {4,}(?:\$ )?((?:troupe|redis-cli|>>>) .*)", text, re.M)
+    return re.findall(r"^ {4,}(?:\$ )?((?:troupe|redis-cli|>>>|>) .*)", text, re.M)
 
 
 def start_line(case, line, replacements):
@@ -154,10 +154,11 @@ class LockedOut(Case):
         new = self.cluster(3, *flags, level=NEWEST_LEVEL, **access)
         (self.folder / "ops.password").write_text("PASSWORD\n")
         names = {"7001": new[0].port, **{f"/mnt/node-{i}": directory_of(each) for i, each in enumerate(old, 1)}}
-        if access:
-            names["redis-cli"] = "redis-cli -a " + access["password"]
         for line in commands_in("disaster.md", "Nobody can log in"):
-            start_line(self, line, names).require_end(0)
+            if line.startswith("> "):
+                new[0](*line.split()[1:])
+            elif line.startswith("troupe"):
+                start_line(self, line, names).require_end(0)
         new[1].access, new[1].clients = {"username": "ops", "password": "PASSWORD"}, {}
         self.assertEqual(new[1].contents(), contents)
         self.assertEqual(redis.Redis("127.0.0.1", new[2].port, username="app", password="known").get(7), b"paid")

@@ -1,4 +1,5 @@
 """A backup comes back: under its memory limit, with its settings, and at the feature level of a new cluster."""
+import contextlib
 import itertools
 import re
 import shutil
@@ -100,6 +101,7 @@ class RestoredLimit(Case):
         source("SET", "more", "v" * 300_000)
         self.troupe(*words).require_end(1, "maxmemory", "Nothing was written")
         source("DEL", "more")
+        self.stop_clients()
         self.troupe(*words).require_end(0)
         self.assertEqual(node("DBSIZE"), 7600)
 
@@ -189,6 +191,64 @@ class RestoredSettings(Case):
         name = b"troupe-setting:later"
         (self.folder / "saved.rdb").write_bytes(b"REDIS0010\xfa%c%s\x03yes\xff" % (len(name), name) + bytes(8))
         self.troupe("restore", "saved.rdb", "--data", "new").require_end(0, 'later "yes"', "left out")
+
+
+class RestoredUsers(Case):
+    LOGINS = ("gone", "leaked"), ("app", "leaked"), ("app", "fresh")
+
+    def save(self, node):
+        for name in "gone", "app":
+            node("ACL", "SETUSER", name, "on", ">leaked", "~*", "+@all")
+        node("SET", "key", "saved")
+        back_up(self, node)
+
+    def working(self, node):
+        def works(name, password):
+            with contextlib.suppress(redis.RedisError), redis.Redis("127.0.0.1", node.port, username=name,
+                                                                    password=password) as client:
+                return client.ping()
+        return [" ".join(each) for each in self.LOGINS if works(*each)]
+
+    def test_revoked_logins_come_back_only_by_their_flag(self):
+        [node] = self.cluster(1, level=6)
+        self.save(node)
+        for flags, logins in [([], ["app fresh"]), (["--replace"], ["app fresh"]), (["--keys-only"], ["app fresh"]),
+                              (["--users"], ["gone leaked", "app fresh"]),
+                              (["--users-only"], ["gone leaked", "app fresh"]),
+                              (["--users", "--replace"], ["gone leaked", "app leaked"])]:
+            node.ask_all(0, [("ACL", "DELUSER", "gone"), ("ACL", "SETUSER", "app", "resetpass", ">fresh")])
+            node("FLUSHALL")
+            output = restore(self, node, *flags).require_end(0)
+            self.assertEqual((self.working(node), node("EXISTS", "key")), (logins, "--users-only" not in flags))
+            self.assertEqual('"app", "default", "gone"\n--users ' in output, flags in ([], ["--replace"]), output)
+        restore(self, node, "--users").require_end(1, "--users-only", "Nothing was written")
+        restore(self, node, "--users-only").require_end(0, "kept as the cluster had them")
+        restore(self, node, "--users", "--keys-only").require_end(2, "give one of the two")
+
+    def test_only_a_cluster_that_never_changed_a_user_needs_no_flag(self):
+        self.save(self.cluster(1, level=NEWEST_LEVEL)[0])
+        for shape, level in ((1,), 1), ((3, "--sharded"), 6):
+            node = self.cluster(*shape, level=level)[0]
+            for run in range(6):  # No run may keep one of the few places for backups.
+                restore(self, node, "--replace").require_end(0)
+                self.assertEqual(self.working(node), ["gone leaked", "app leaked"] if run == 0 else [])
+                node("ACL", "DELUSER", "gone", "app")
+            restore(self, node, "--replace").require_end(0, "left out the backup's users")
+
+    def test_a_user_without_administration_restores_the_keys(self):
+        [node] = self.cluster(1, level=NEWEST_LEVEL)
+        self.save(node)
+        node("ACL", "SETUSER", "filler", "on", "nopass", "~*", "+@all", "-@admin")
+        restore(self, node, "--user", "filler", "--replace").require_end(0, "left out the backup's users")
+        restore(self, node, "--user", "filler", "--replace", "--users").require_end(1, "Nothing was written")
+
+    def test_a_change_during_the_restore_counts(self):
+        self.save(self.cluster(1, level=NEWEST_LEVEL)[0])
+        [node] = self.cluster(1, level=NEWEST_LEVEL)
+        relay = Relay(self, node)
+        relay.drops = lambda sent: b"saved" in sent and not node("ACL", "SETUSER", "new")
+        restore(self, relay).require_end(0, "left out the backup's users")
+        self.assertEqual(self.working(node), [])
 
 
 class RestoredLevel(Case):

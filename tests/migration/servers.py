@@ -95,6 +95,11 @@ class Server(Process):
     def __call__(self, *words, database=0):
         return self.client(database).execute_command(*words)
 
+    def disconnect(self):
+        """Closes the idle connections of the test. The next command connects again."""
+        for each in self.clients.values():
+            each.connection_pool.disconnect(inuse_connections=False)
+
     def info(self, name):
         lines = self("INFO").decode().splitlines()
         return next(each.partition(":")[2] for each in lines if each.startswith(name + ":"))
@@ -174,6 +179,12 @@ class Case(unittest.TestCase):
 
     def troupe(self, *arguments):
         return Process(self, [PROGRAM, *arguments])
+
+    def stop_clients(self):
+        """`troupe import --finish` needs that of a source that is not paused."""
+        for each in self.processes:
+            if isinstance(each, Server):
+                each.disconnect()
 
     def source(self, *settings, port_flag="--port", **access):
         port = free_port()

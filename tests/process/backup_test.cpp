@@ -196,41 +196,6 @@ TEST_CASE("Restore succeeds at the least maxmemory that its check accepts, and a
   check_verdict(restore_with(limit), 1, "Nothing was written");
 }
 
-TEST_CASE("A restore that is stopped within a large key deletes that key, and says so") {
-  real_cluster one{1};
-  one.start_all();
-  const auto id = one.await_level();
-  const auto at = to_string(one.cluster.at(id).client);
-  std::vector<std::string> pushing(50'000, "item");
-  pushing[0] = "RPUSH";
-  pushing[1] = "list";
-  auto other = resp_client::connect(one.cluster.at(id).client, 5s);
-  REQUIRE(other.call_all({40, pushing}, fault_patience).back().number > 1'000'000);
-  const auto file = one.scratch / "backup.rdb";
-  check_verdict(run_to_end({"backup", "--at", at, file}), 0, "1 key");
-  REQUIRE(one.call(id, {"DEL", "list"}).number == 1);
-
-  std::string why;
-  auto restore = child_process::start(troupe_program, {"restore", file, "--at", at, "--timeout", "5s"},
-                                      one.scratch / "err", {}, why);
-  REQUIRE_MESSAGE(restore, why);
-  // Memory is full right behind the first of a thousand parts.
-  const auto replies = other.call_all({{"BLPOP", "list", "0"}, {"CONFIG", "SET", "maxmemory", "1"}}, fault_patience);
-  REQUIRE(replies.back().is_ok());
-  std::string cause = "OOM";
-  SUBCASE("by maxmemory") {}
-  SUBCASE("by Ctrl-C") {
-    restore->send_signal(SIGINT);
-    cause = "stopped by a signal";
-  }
-  const auto end = restore->wait(fault_patience);
-  REQUIRE(end);
-  const outcome stopped{*end, "", contents(one.scratch / "err")};
-  check_verdict(stopped, 1, cause);
-  check_verdict(stopped, 1, "was deleted, so no key is left in part");
-  CHECK(one.call(id, {"DBSIZE"}).number == 0);
-}
-
 TEST_CASE("Restore writes the directories of a whole cluster, and three separate restores do not start as one") {
   mixed_backup backup;
   real_cluster three{3};

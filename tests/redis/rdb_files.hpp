@@ -68,8 +68,11 @@ inline restore_traffic restore_file(const std::string& file, state_machine& to,
   backup::key_commands commands{node, 1};
   while (const auto key = from.next()) {
     to.select(std::to_string(key->database));
-    if (const auto made = commands.make(from, *key, send); made.single)
+    const auto made = commands.make(from, *key, send);
+    if (made.single)
       send(*made.single);
+    for (const auto& each : made.renaming)
+      send(each);
   }
   static_cast<void>(from.finish());
   to.select("0");

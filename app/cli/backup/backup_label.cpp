@@ -46,6 +46,11 @@ std::optional<backup_origin> origin_in(std::string_view head) {
   return text >> found.cluster >> found.index ? std::optional{found} : std::nullopt;
 }
 
+bool has_users(std::string_view head) {
+  constexpr std::size_t most_bytes = 1024; // Only a few short remarks come before.
+  return head.substr(0, most_bytes).find(remark_named(commands::users_remark)) != std::string_view::npos;
+}
+
 std::string remark_of_keys(std::uint64_t keys) {
   auto remark = remark_named("troupe-keys");
   commands::dump::append_length(remark, key_count_bytes);

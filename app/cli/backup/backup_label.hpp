@@ -29,6 +29,9 @@ inline constexpr std::size_t label_bytes = 256;
 /// Returns nothing for a file of release 0.3 or older.
 [[nodiscard]] std::optional<backup_origin> origin_in(std::string_view head);
 
+/// Returns whether the backup with this first piece has users.
+[[nodiscard]] bool has_users(std::string_view head);
+
 [[nodiscard]] std::string remark_of_keys(std::uint64_t keys);
 /// Returns nothing if the file that ends with `tail` is cut short.
 [[nodiscard]] std::optional<std::uint64_t> keys_in(std::string_view tail);

@@ -1,6 +1,7 @@
 #include "app/cli/backup/dry_run.hpp"
 
 #include "app/cli/backup/given_up.hpp"
+#include "app/cli/backup/scratch_keys.hpp"
 #include "app/cli/progress_line.hpp"
 #include "app/cli/promised_level.hpp"
 #include "app/commands/call.hpp"
@@ -13,6 +14,15 @@
 #include <numeric>
 
 namespace troupe::backup {
+
+namespace {
+
+std::string about_large_key(const std::string& key) {
+  return "key " + shown(key) + " is large, so it is gathered in a scratch key (pattern ~" + std::string{scratch_mark}
+  + "*) and renamed";
+}
+
+} // namespace
 
 dry_run::dry_run(patient_client& client, endpoint_list at) : client_{client}, at_{std::move(at)} {
   const auto limit = client_.ask({"CONFIG", "GET", "proto-max-bulk-len"});
@@ -45,7 +55,12 @@ std::uint64_t dry_run::info_field(const std::string& name) const {
   return static_cast<std::uint64_t>(strict_integer(info_text(name)).value_or(0));
 }
 
-void dry_run::add(const words& command) {
+bool dry_run::admits_plain_scratch() {
+  const auto replies = client_.queue_and_discard({{"PERSIST", scratch_name("", 0, false)}});
+  return replies.empty() || !replies.front().is_error("NOPERM");
+}
+
+void dry_run::add(const words& command, const std::string& large_key) {
   if (has_only_strings_ && (command[0] != "SET" || command.size() > 3))
     throw given_up{exit_code::failed,
                    to_string(at_)
@@ -53,21 +68,33 @@ void dry_run::add(const words& command) {
                        + "upgrade every node first"};
   note_shape(command);
   if (command[0] == "TROUPE") { // Even behind MULTI, it would raise the feature level.
-    if (auto& scratch = merged_[command[2]]; command[1] == "MERGE-FROM")
-      scratch = command[3];
+    auto& [parts, pieces] = merged_[large_key];
+    if (command[1] == "MERGE-FROM")
+      pieces = command[3];
+    parts = command[2];
     return;
   }
   words bare{command[0], command[1]};
-  if (command[0] == "ACL")
+  if (command[0] == "ACL" || command[0] == "RENAME")
     bare.push_back(command[2]);
   else
     bare.resize(std::min<std::size_t>(command.size(), 4)); // Enough words for the arity of each.
   if (!unchecked_.empty() && unchecked_.back() == bare)
     return;
-  unchecked_bytes_ += bare[1].size();
+  unchecked_bytes_ += bare[1].size() + large_key.size();
+  large_keys_.push_back(large_key);
   unchecked_.push_back(std::move(bare));
   if (unchecked_.size() >= 500 || unchecked_bytes_ >= part_bytes)
     check_permissions();
+}
+
+void dry_run::add_renaming(const std::vector<words>& commands, const std::string& large_key) {
+  for (const auto& each : commands)
+    add(each, large_key);
+  if (std::exchange(has_checked_transactions_, true))
+    return;
+  for (const auto& each : client_.ask_all({{"MULTI"}, {"EXEC"}}))
+    require_done(at_, each, "key " + shown(large_key) + " is large, and so needs MULTI and EXEC");
 }
 
 // Even behind MULTI, FUNCTION LOAD would raise the feature level, and prevent a downgrade.
@@ -109,8 +136,10 @@ void dry_run::check_permissions() {
   for (std::size_t i = 0; i < answers.size(); ++i)
     if (const auto& command = unchecked_[i]; answers[i].is_error("NOPERM") || answers[i].is_error("OOM"))
       require_done(at_, answers[i],
-                   command[0] == "ACL" ? "the backup has users (--keys-only leaves them out)"
-                                       : "key " + shown(command[1]));
+                   command[0] == "ACL"          ? std::string{about_users}
+                       : large_keys_[i].empty() ? "key " + shown(command[1])
+                                                : about_large_key(large_keys_[i]));
+  large_keys_.clear();
   unchecked_.clear();
   unchecked_bytes_ = 0;
 }
@@ -161,15 +190,16 @@ void dry_run::check_shape(const shape& lengths) {
 void dry_run::check_merges() {
   const auto nothing = commands::dump::payload_of({0, {}, kv::kind::set});
   for (const auto& [key, scratch] : merged_) {
+    const auto& [parts, pieces] = scratch;
     const auto about = "key " + shown(key) + " needs TROUPE MERGE, of release 0.3 and feature level 2";
     if (info_field("raft_feature_level")
         == feature::imports - 1) // The command itself would raise it, and prevent a downgrade.
       throw given_up{exit_code::failed,
                      to_string(at_) + ": " + about + "; first run troupe upgrade finish --at " + to_string(at_)};
-    require_done(at_, client_.ask({"TROUPE", "MERGE", key, nothing}), about);
-    if (scratch.empty())
+    require_done(at_, client_.ask({"TROUPE", "MERGE", parts, nothing}), about);
+    if (pieces.empty())
       continue;
-    if (const auto answer = client_.ask({"TROUPE", "MERGE-FROM", key, scratch}); answer.text != commands::no_such_key)
+    if (const auto answer = client_.ask({"TROUPE", "MERGE-FROM", parts, pieces}); answer.text != commands::no_such_key)
       require_done(at_, answer, about);
   }
 }

@@ -18,6 +18,7 @@
 namespace troupe::backup {
 
 inline constexpr std::string_view about_functions = "the backup has functions (--keys-only leaves them out)";
+inline constexpr std::string_view about_users = "the backup has users (--keys-only leaves them out)";
 
 /// Checks permissions, size limits and the feature level. Every function throws `given_up` at a refusal.
 class dry_run {
@@ -30,10 +31,15 @@ public:
   /// Returns a number of INFO; 0 if the node has not reported it.
   [[nodiscard]] std::uint64_t info_field(const std::string& name) const;
 
-  /// Takes note of a command that the restore will send.
-  void add(const words& command);
+  /// Takes note of a command that the restore will send. `large_key` is the key that it is a step of, if any.
+  void add(const words& command, const std::string& large_key = {});
+  /// Likewise for the transaction that ends a large key.
+  void add_renaming(const std::vector<words>& commands, const std::string& large_key);
   /// Likewise for the code of each library of functions.
   void add_functions(const std::vector<std::string>& libraries);
+
+  /// Returns whether the user's key patterns admit the usual names of scratch keys.
+  [[nodiscard]] bool admits_plain_scratch();
 
   /// Returns the eviction policy in force.
   [[nodiscard]] kv::eviction_policy policy() const;
@@ -63,12 +69,15 @@ private:
   endpoint_list at_;
   key_commands::target target_;
   std::string info_;
-  bool has_only_strings_ = false; ///< The cluster is at feature level 0.
-  std::vector<words> unchecked_;  ///< Commands without their values.
+  bool has_only_strings_ = false;       ///< The cluster is at feature level 0.
+  std::vector<words> unchecked_;        ///< Commands without their values.
+  std::vector<std::string> large_keys_; ///< For each of those, as given to `add`.
   std::size_t unchecked_bytes_ = 0;
+  bool has_checked_transactions_ = false;
   /// The commands with the most words, the most bytes and the longest word, each with that number.
   std::array<std::pair<std::size_t, shape>, 3> largest_;
-  std::map<std::string, std::string> merged_; ///< The keys that need TROUPE MERGE, each with a scratch key or none.
+  /// The keys that need TROUPE MERGE, each with the scratch key of its parts, and one of pieces or none.
+  std::map<std::string, std::pair<std::string, std::string>> merged_;
 };
 
 } // namespace troupe::backup

@@ -1,13 +1,13 @@
 #include "app/cli/backup/key_commands.hpp"
 
 #include "app/cli/backup/file_advice.hpp"
+#include "app/cli/backup/scratch_keys.hpp"
 #include "app/commands/rdb/merge.hpp"
 #include "app/kv/command.hpp"
 #include "app/kv/stream.hpp"
 #include "app/kv/values.hpp"
 #include "app/protocol/limits.hpp"
 #include "app/protocol/numbers.hpp"
-#include "app/protocol/slots.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -136,6 +136,7 @@ key_commands::outcome key_commands::make(rdb_reader& from, const rdb_key& key, c
     throw unreadable{key.in_words() + " has a name of " + std::to_string(key.name.size())
                      + " bytes, and the node takes " + std::to_string(node_.argument_bytes)
                      + "; raise its --max-argument-size"};
+  pieces_key_.clear();
   if (auto made = try_make(from, key, send, !node_.has_merge))
     return std::move(*made);
   return try_make(from, key, send, false).value_or(outcome{});
@@ -156,7 +157,7 @@ std::optional<key_commands::outcome> key_commands::try_make(rdb_reader& from, co
     if (needs_whole_stream && part.what() == kv::kind::stream)
       throw stream_is_split{};
     if (!std::exchange(has_begun, true))
-      send({"DEL", key.name});
+      parts_key_ = next_scratch(key);
     send_part(key, part, send);
   };
   const auto bytes = std::min(part_bytes, node_.argument_bytes / 4);
@@ -170,8 +171,9 @@ std::optional<key_commands::outcome> key_commands::try_make(rdb_reader& from, co
   if (totals.single || totals.is_empty)
     return totals;
   take(last);
-  if (key.deadline != 0)
-    send({"PEXPIREAT", key.name, std::to_string(key.deadline)});
+  totals.renaming.push_back(key.deadline != 0 ? words{"PEXPIREAT", parts_key_, std::to_string(key.deadline)}
+                                              : words{"PERSIST", parts_key_});
+  totals.renaming.push_back({"RENAME", parts_key_, key.name});
   return totals;
 } catch (const stream_is_split&) {
   return std::nullopt;
@@ -194,7 +196,7 @@ std::optional<words> key_commands::single_command(const rdb_key& key, const kv::
 }
 
 void key_commands::send_part(const rdb_key& key, const kv::record& part, const sender& send) {
-  auto adding = part.field_deadline() != 0 ? std::vector<words>{} : adding_commands(key.name, part);
+  auto adding = part.field_deadline() != 0 ? std::vector<words>{} : adding_commands(parts_key_, part);
   if (adding.empty() || !std::ranges::all_of(adding, [this](const words& each) { return fits(each); }))
     return send_merge(key, part, send);
   for (auto& each : adding)
@@ -202,25 +204,25 @@ void key_commands::send_part(const rdb_key& key, const kv::record& part, const s
 }
 
 void key_commands::send_merge(const rdb_key& key, const kv::record& part, const sender& send) {
-  words command{"TROUPE", "MERGE", key.name};
+  words command{"TROUPE", "MERGE", parts_key_};
   const auto& payload = command.emplace_back(commands::dump::payload_of(part));
   if (payload.size() > commands::most_merged_bytes)
     refuse_size(key, "an entry", payload.size(), commands::most_merged_bytes);
   if (fits(command))
     return send(std::move(command));
-  scratch_.clear();
-  // Each payload has a scratch key of its own, so a piece that arrives late harms no other.
-  // A sharded cluster needs it in the key's slot.
-  for (const auto slot = slot_of(key.name); scratch_.empty() || slot_of(scratch_) != slot;)
-    scratch_ = "troupe-restore:" + std::to_string(seed_ + ++scratch_count_);
+  pieces_key_ = next_scratch(key); // Each payload has its own, so a piece that arrives late harms no other.
   const auto piece_bytes = std::min(part_bytes, node_.argument_bytes / 2 + 1);
   for (std::size_t at = 0; at < payload.size(); at += piece_bytes) {
-    send({"RPUSH", scratch_, payload.substr(at, piece_bytes)});
+    send({"RPUSH", pieces_key_, payload.substr(at, piece_bytes)});
     if (at == 0)
-      send({"EXPIRE", scratch_, "3600"});
+      send({"EXPIRE", pieces_key_, "3600"});
   }
-  send({"TROUPE", "MERGE-FROM", key.name, scratch_});
-  scratch_.clear();
+  send({"TROUPE", "MERGE-FROM", parts_key_, pieces_key_});
+  pieces_key_.clear();
+}
+
+std::string key_commands::next_scratch(const rdb_key& key) {
+  return scratch_name(key.name, seed_ + ++scratch_count_, node_.scratch_follows_key);
 }
 
 bool key_commands::fits(const words& command) const {

@@ -36,7 +36,8 @@ public:
     bool has_merge = false; ///< The cluster has feature level 2 already, so no large stream needs to go whole.
     bool has_newer_commands =
         false; ///< Its fields can expire, it executes staged commands, and its strings pass 16 MiB.
-    bool copies_due_fields = false; ///< Its COPY takes fields that are due.
+    bool copies_due_fields = false;   ///< Its COPY takes fields that are due.
+    bool scratch_follows_key = false; ///< The user's key patterns need that. See `scratch_name`.
 
     /// Returns how many bytes the node surely takes in one command.
     [[nodiscard]] std::size_t command_bytes() const;
@@ -46,6 +47,9 @@ public:
   struct outcome {
     /// The only command of a small key. It was not sent, and may run twice.
     std::optional<words> single;
+    /// The last two commands of a large key. They were not sent, and give `parts_key` the key's deadline and name.
+    /// They must run as one, and change nothing if they run again.
+    std::vector<words> renaming;
     bool is_empty = false; ///< A collection without elements. It has no commands.
     bool has_field_deadlines = false;
     kv::kind kind = kv::kind::string;
@@ -53,7 +57,7 @@ public:
     std::uint64_t bytes = 0;  ///< Its `kv::record::live_bytes` in a node. Slightly less for a value of several parts.
   };
 
-  /// Receives the commands of a large key, in order. The first deletes the key. May throw.
+  /// Receives the commands that gather a large key in `parts_key`, in order. May throw.
   using sender = std::function<void(words)>;
 
   /// `seed` makes the names of scratch keys differ from those of any other run.
@@ -62,8 +66,10 @@ public:
   /// Reads the value of `key`, which is the present key of `from`. Throws `unreadable` if no node can hold it.
   [[nodiscard]] outcome make(rdb_reader& from, const rdb_key& key, const sender& send);
 
-  /// The key that holds pieces of an element, if `send` threw meanwhile; else empty. It expires after an hour.
-  [[nodiscard]] const std::string& scratch() const { return scratch_; }
+  /// The scratch key of the last large key. Each `make` takes a new one.
+  [[nodiscard]] const std::string& parts_key() const { return parts_key_; }
+  /// The scratch key that holds pieces of an element while `send` gets those; else empty. It expires after an hour.
+  [[nodiscard]] const std::string& pieces_key() const { return pieces_key_; }
 
 private:
   [[nodiscard]] std::optional<outcome> try_make(rdb_reader& from, const rdb_key& key, const sender& send,
@@ -71,12 +77,14 @@ private:
   [[nodiscard]] std::optional<words> single_command(const rdb_key& key, const kv::record& value) const;
   void send_part(const rdb_key& key, const kv::record& part, const sender& send);
   void send_merge(const rdb_key& key, const kv::record& part, const sender& send);
+  [[nodiscard]] std::string next_scratch(const rdb_key& key);
   [[nodiscard]] bool fits(const words& command) const;
 
   target node_;
   std::uint64_t seed_;
   std::uint64_t scratch_count_ = 0;
-  std::string scratch_;
+  std::string parts_key_;
+  std::string pieces_key_;
 };
 
 } // namespace troupe::backup

@@ -26,6 +26,10 @@ public:
   /// One answer for each command. Sends all of them again if one of them was not answered. The last answers are given
   /// if that time is over.
   [[nodiscard]] std::vector<resp_reply> ask_all(const cluster_connection::command_list& commands) {
+    return call(commands, true).replies;
+  }
+  /// Like `ask_all`, and also returns whether an earlier try may have run.
+  [[nodiscard]] cluster_connection::result ask_all_repeatedly(const cluster_connection::command_list& commands) {
     return call(commands, true);
   }
 
@@ -35,7 +39,9 @@ public:
   }
 
   /// For what may not be carried out twice: asks again only if it certainly was not.
-  [[nodiscard]] resp_reply ask_once(const std::vector<std::string>& words) { return call({words}, false).front(); }
+  [[nodiscard]] resp_reply ask_once(const std::vector<std::string>& words) {
+    return call({words}, false).replies.front();
+  }
 
   /// Queues the commands behind MULTI and discards them, so that none runs. Returns the node's reply to each, or no
   /// replies if it refuses MULTI.
@@ -58,13 +64,13 @@ public:
 
 private:
   /// At a node's HTTP port, every answer is an error that says so.
-  [[nodiscard]] std::vector<resp_reply> call(const cluster_connection::command_list& commands, bool repeats) {
+  [[nodiscard]] cluster_connection::result call(const cluster_connection::command_list& commands, bool repeats) {
     auto result = nodes_.call(commands, policy(repeats), timeout_);
     auto& answers = result.replies;
     if (!answers.empty() && answers.front().is_lost() && answers.front().text == resp_client::other_protocol)
       if (const auto refusal = call_over_http(result.from, access_, {}, instant::clock::now() + timeout_))
         answers.assign(answers.size(), *refusal);
-    return std::move(answers);
+    return result;
   }
 
   /// A frozen node is not left behind with a command: it could delete a restored key when it wakes.

@@ -3,13 +3,14 @@
 #include "app/cli/backup/given_up.hpp"
 #include "app/cli/backup/key_batches.hpp"
 #include "app/cli/backup/key_commands.hpp"
+#include "app/cli/backup/large_key_writer.hpp"
 #include "app/cli/backup/mapped_file.hpp"
 #include "app/cli/backup/patient_client.hpp"
 #include "app/cli/backup/rdb_reader.hpp"
-#include "app/cli/backup/restored_users.hpp"
+#include "app/cli/backup/scratch_keys.hpp"
+#include "app/cli/backup/user_restore.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
-#include "app/cli/stop_signals.hpp"
 #include "app/commands/rdb/function_dump.hpp"
 #include "app/kv/cluster_settings.hpp"
 #include "app/protocol/integer.hpp"
@@ -41,16 +42,12 @@ std::string keys_in_words(std::uint64_t count) {
   return std::to_string(count) + (count == 1 ? " key" : " keys");
 }
 
-/// Thrown when nobody knows what became of a large key's command.
-struct outcome_unknown {
-  resp_reply answer;
-};
-
 /// The live bytes of a file's keys.
 struct needed_memory {
   std::uint64_t all = 0;
   std::uint64_t unevictable = 0; ///< Of the keys that the cluster's policy may not evict.
   std::uint64_t last = 0;        ///< Of the last key, if that is small.
+  std::uint64_t largest = 0;     ///< Of the largest key that is written in parts.
 };
 
 /// A file has one shard after the other, but a cache's data group has only its share of the budget.
@@ -72,23 +69,6 @@ private:
   std::uint64_t step_ = 0;
 };
 
-const char* length_command(kv::kind of) {
-  switch (of) {
-  case kv::kind::list: return "LLEN";
-  case kv::kind::set: return "SCARD";
-  case kv::kind::sorted_set: return "ZCARD";
-  case kv::kind::hash: return "HLEN";
-  case kv::kind::stream: return "XLEN";
-  case kv::kind::string: break;
-  }
-  return "STRLEN";
-}
-
-/// Holds back SIGINT and SIGTERM while a key is incomplete.
-struct held_signals : stop_signals {
-  ~held_signals() { let_go(); }
-};
-
 class restore_run {
 public:
   explicit restore_run(const restore_settings& settings)
@@ -105,16 +85,20 @@ public:
       batches_ = key_batches{checks.info_field("shards") > 0};
       look_at_clock();
       std::random_device dice;
-      key_commands commands{checks.target(), std::uint64_t{dice()} << 32 | dice()};
+      auto node = checks.target();
+      node.scratch_follows_key = !checks.admits_plain_scratch();
+      key_commands commands{node, std::uint64_t{dice()} << 32 | dice()};
       const auto needed = look_at_file(commands, checks);
       look_at_server();
-      look_at_users(checks);
+      if (users_)
+        users_->check(checks);
       look_at_functions(checks);
       look_at_memory(needed, commands, checks);
       checks.finish();
       write_functions();
       write_all(commands);
-      write_users();
+      if (users_)
+        users_->write(progress_);
       look_at_evictions();
     } catch (const unreadable& wrong) {
       return refuse({exit_code::failed, in_plain(settings_.file) + ": " + wrong.what()});
@@ -127,17 +111,14 @@ public:
       std::cout << "; the time of " << keys_in_words(expired_) << " was over";
     if (!libraries_.empty())
       std::cout << "; libraries of functions: " << libraries_.size();
-    if (users_)
-      std::cout << "; users: " << user_commands_.size() << " restored, " << users_->all().size() - user_commands_.size()
-                << " kept as the cluster had them";
-    if (users_ && users_->find(users::default_user)->is_on && users_->find(users::default_user)->needs_no_password)
-      std::cout << "\nthe backup has no password for default: a node without --password-file admits everybody";
     if (left_out_ > 0)
       std::cout << "\nleft out " << keys_in_words(left_out_) << ", for which the cache has no room";
     if (evicted_ > 0)
       std::cout << "\nthe cache has evicted " << keys_in_words(evicted_) << " meanwhile";
     if (left_out_ > 0 || evicted_ > 0)
       std::cout << "; to get all keys, raise maxmemory on every node, and run it again with --replace";
+    if (users_)
+      std::cout << users_->report();
     std::cout << std::endl;
     return exit_code::ok;
   }
@@ -145,14 +126,19 @@ public:
 private:
   exit_code refuse(const given_up& why) {
     progress_.clear();
-    std::cerr << "troupe restore: " << why.words.substr(0, why.words.find_last_not_of('.') + 1) << partial_key_;
-    if (written_ > 0)
+    std::cerr << "troupe restore: " << why.words.substr(0, why.words.find_last_not_of('.') + 1) << large_.aftermath();
+    if (users_ && users_->has_begun())
+      std::cerr << ". All keys and some users may be written; once that is mended, run it again with --users-only";
+    else if (written_ > 0)
       std::cerr << ". " << keys_in_words(written_) << (written_ == 1 ? " is" : " are")
                 << " written; once that is mended, run it again with --replace: it begins anew";
     else if (has_begun_)
       std::cerr << ". Some keys may be written; once that is mended, run it again with --replace: it begins anew";
     else
       std::cerr << ". Nothing was written";
+    if (has_begun_ && settings_.users && !settings_.replace && users_ && !users_->has_begun())
+      std::cerr
+          << ". Leave out --users then, and use --users-only afterwards: --users with --replace sets passwords back";
     std::cerr << '\n';
     return why.code;
   }
@@ -163,7 +149,8 @@ private:
   }
 
   [[nodiscard]] bool is_wanted(const rdb_key& key) const {
-    return settings_.shards.empty() || settings_.shards.contains(shard_of(slot_of(key.name)));
+    return !settings_.users_only && !is_scratch_name(key.name) // The file may be a backup from during a restore.
+        && (settings_.shards.empty() || settings_.shards.contains(shard_of(slot_of(key.name))));
   }
 
   [[nodiscard]] bool is_cache() const { return policy_ != kv::eviction_policy::noeviction; }
@@ -181,9 +168,17 @@ private:
         tell("checking", from.read_bytes());
       if (!is_wanted(*key) || key->has_expired(begun_at_ - ahead_))
         continue;
-      const auto made = commands.make(from, *key, [&](const words& command) { checks.add(command); });
+      const auto made = commands.make(from, *key, [&](const words& command) { checks.add(command, key->name); });
       if (made.single)
         checks.add(*made.single);
+      if (!made.renaming.empty()) {
+        for (const auto& each : large_key_writer::own_commands(commands.parts_key(), made.kind))
+          checks.add(each, key->name);
+        if (settings_.replace)
+          checks.add({"DEL", key->name});
+        checks.add_renaming(made.renaming, key->name);
+        needed.largest = std::max(needed.largest, made.bytes);
+      }
       databases_.insert(key->database);
       last_key_ = seen;
       needed.all += made.bytes;
@@ -194,8 +189,11 @@ private:
       progress_.clear();
       std::cerr << "troupe restore: " << each << '\n';
     }
-    if (!settings_.keys_only) {
-      users_ = from.saved_users();
+    if (!settings_.keys_only && from.saved_users())
+      users_.emplace(client_, settings_, from.saved_users());
+    else if (settings_.users_only)
+      throw unreadable{"it has no users"};
+    if (!settings_.keys_only && !settings_.users_only) {
       libraries_ = from.libraries();
       for (const auto& [name, value] : from.saved_settings())
         compare_setting(name, value);
@@ -225,6 +223,8 @@ private:
       pace_.emplace(*budget);
     if (!budget || needed.all <= *budget)
       return;
+    if (has_keys_)
+      old_value_ = large_key_writer::old_value::deleted_first;
     if (!is_cache() && needed.all - needed.last < *budget) // A store's last write may pass the limit.
       return;
     const auto require_room = [&](const std::string& keys, std::uint64_t bytes, std::uint64_t most) {
@@ -234,11 +234,27 @@ private:
                            + size_in_words(bytes - most) + " more than maxmemory leaves; raise it on every node"
                            + (is_cache() && !is_empty_cache_ ? ". An empty cache would take what it can hold" : "")};
     };
-    if (!is_empty_cache_)
-      return require_room("the keys", needed.all - (has_keys_ ? replaced_bytes(commands) : 0), *budget);
+    if (!is_empty_cache_) {
+      const auto added = needed.all - (has_keys_ ? replaced_bytes(commands) : 0);
+      const auto most = has_leftovers_ ? budget_after_leftovers(added, *budget) : *budget;
+      if (has_keys_ && !is_cache() && added + needed.largest <= most)
+        old_value_ = large_key_writer::old_value::kept;
+      return require_room("the keys", added, most);
+    }
     require_room("the keys without a time to live", needed.unevictable,
                  checks.memory_budget(kv::eviction_policy::noeviction).value_or(0));
     cache_budget_ = *budget - std::min(*budget, needed.unevictable);
+  }
+
+  /// Waits until `wanted` bytes are free, or the parts of a killed run must have expired. Returns what is free then.
+  std::uint64_t budget_after_leftovers(std::uint64_t wanted, std::uint64_t budget) {
+    const auto until = std::chrono::steady_clock::now() + large_.lease() + std::chrono::seconds{5};
+    while (budget < wanted && std::chrono::steady_clock::now() < until) {
+      progress_.show(std::chrono::steady_clock::now(), "waiting until the parts of an earlier run expire");
+      std::this_thread::sleep_for(std::chrono::milliseconds{250});
+      budget = dry_run{client_, settings_.at}.memory_budget(policy_).value_or(wanted);
+    }
+    return budget;
   }
 
   /// Returns the memory that replaced keys give back. None counts for more than its successor needs, because the keys
@@ -300,18 +316,14 @@ private:
             to_string(settings_.at) + ": database " + std::to_string(database) + " has "
                 + keys_in_words(static_cast<std::uint64_t>(size.number))
                 + " already; --replace writes all the same: keys of the same names are replaced, and others stay"
-                + (users_ ? ". It replaces users and their passwords, too, unless --keys-only is given" : "")};
+                + (settings_.users ? ". With --users it also sets present users back, and their passwords. "
+                                     "--users-only adds the missing users, and writes no key"
+                                   : "")};
+      if (size.number > 0)
+        has_leftovers_ = large_.lease_leftovers() || has_leftovers_;
     }
-  }
-
-  void look_at_users(dry_run& checks) {
-    if (!users_)
-      return;
-    const auto listed = client_.ask({"ACL", "LIST"});
-    require_done(listed, "the backup has users (--keys-only leaves them out)");
-    user_commands_ = user_commands(*users_, listed, settings_.access.user, settings_.replace);
-    for (const auto& each : user_commands_)
-      checks.add(each);
+    if (has_keys_) // A cache would evict for the second copy, and not reply OOM.
+      old_value_ = is_cache() ? large_key_writer::old_value::deleted_first : large_key_writer::old_value::kept;
   }
 
   void look_at_functions(dry_run& checks) {
@@ -336,21 +348,13 @@ private:
     }
   }
 
-  void write_users() {
-    for (const auto& each : user_commands_) {
-      has_begun_ = true;
-      progress_.show(std::chrono::steady_clock::now(), "writing user " + shown(each[2]));
-      require_done(client_.ask(each), "user " + shown(each[2]));
-    }
-  }
-
   std::uint64_t evicted_meanwhile() {
     return std::max(dry_run{client_, settings_.at}.info_field("evicted_keys"), evicted_before_) - evicted_before_;
   }
 
   /// Other clients, or a node with a lower limit, may have filled the cache meanwhile.
   void look_at_evictions() {
-    evicted_ = is_cache() ? evicted_meanwhile() : 0;
+    evicted_ = is_cache() && !settings_.users_only ? evicted_meanwhile() : 0;
     if (evicted_ > 0 && !is_empty_cache_)
       throw given_up{exit_code::failed,
                      to_string(settings_.at) + ": the node has evicted " + keys_in_words(evicted_)
@@ -371,6 +375,11 @@ private:
   void write_all(key_commands& commands) {
     client_.use(database_); // `look_at_server` has left another one selected.
     rdb_reader from{file_.bytes()};
+    const large_key_writer::target node{policy_, old_value_, [this] { return evicted_meanwhile() > 0; },
+                                        [&] {
+                                          has_begun_ = true;
+                                          tell("writing " + keys_in_words(written_), from.read_bytes());
+                                        }};
     for (std::uint64_t seen = 0; const auto key = from.next(); ++seen) {
       if (seen % 100 == 0)
         tell("writing " + keys_in_words(written_), from.read_bytes());
@@ -392,16 +401,28 @@ private:
         send_batches();
         pace_->pause();
       }
-      auto single = write_if_large(commands, from, *key);
-      if (!single)
+      key_commands::outcome made;
+      count(large_.write(commands, from, *key, node, made));
+      if (pace_)
+        pace_->add(made.bytes);
+      if (!made.single)
         continue;
       if (seen == last_key_) // It may pass the memory limit, so it must not overtake the others.
         send_batches();
-      batches_.add(std::move(*single));
+      batches_.add(std::move(*made.single));
       if (batches_.is_full())
         send_batches();
     }
     send_batches();
+  }
+
+  void count(large_key_writer::result of_key) {
+    switch (of_key) {
+    case large_key_writer::result::small: break;
+    case large_key_writer::result::written: ++written_; break;
+    case large_key_writer::result::expired: ++expired_; break;
+    case large_key_writer::result::evicted: ++left_out_; break;
+    }
   }
 
   void send_batches() {
@@ -418,7 +439,7 @@ private:
     const auto is_full = [](const resp_reply& each) { return each.is_error("OOM"); };
     const auto answers = client_.ask_all(commands);
     written_ += static_cast<std::uint64_t>(std::ranges::count_if(answers, &resp_reply::is_ok));
-    const bool tries_again = std::ranges::any_of(answers, is_full) && waits_for_memory(until);
+    const bool tries_again = std::ranges::any_of(answers, is_full) && waits_for_memory(progress_, until);
     key_batches::pipeline rest;
     for (std::size_t i = 0; i < answers.size(); ++i)
       if (tries_again && is_full(answers[i]))
@@ -428,127 +449,31 @@ private:
     return rest;
   }
 
-  /// Pauses, and returns false once `until` has come. Another client may fill memory only for a while.
-  bool waits_for_memory(instant until) {
-    progress_.show(std::chrono::steady_clock::now(), "waiting for room below maxmemory");
-    std::this_thread::sleep_for(std::chrono::milliseconds{100});
-    return std::chrono::steady_clock::now() < until;
-  }
-
   void require_done(const resp_reply& answer, const std::string& about) const {
     backup::require_done(settings_.at, answer, about);
-  }
-
-  /// Returns the command of a small key, and writes a large one. If that fails, deletes what was written of it.
-  std::optional<words> write_if_large(key_commands& commands, rdb_reader& from, const rdb_key& key) {
-    try {
-      auto single = write_parts(commands, from, key);
-      signals_.reset();
-      return single;
-    } catch (...) {
-      if (signals_) {
-        signals_.reset();
-        delete_partial(key, commands.scratch());
-      }
-      throw;
-    }
-  }
-
-  void delete_partial(const rdb_key& key, const std::string& scratch) {
-    const auto answer = client_.ask({"DEL", key.name});
-    const bool is_deleted = answer.what == resp_reply::kind::integer;
-    if (is_deleted && !scratch.empty())
-      static_cast<void>(client_.ask({"DEL", scratch})); // It also expires by itself.
-    partial_key_ = is_deleted ? ". The incomplete " + key.in_words() + " was deleted, so no key is left in part"
-                              : ". The " + key.in_words() + " may be incomplete, and could not be deleted";
-  }
-
-  /// A key's parts may not be added twice: if one was not answered at once, the key is begun anew.
-  std::optional<words> write_parts(key_commands& commands, rdb_reader& from, const rdb_key& key) {
-    constexpr int most_beginnings = 10;
-    for (int beginning = 1;; ++beginning) {
-      try {
-        auto made = commands.make(from, key, [&](const words& command) { send_part(command, key, from); });
-        if (pace_)
-          pace_->add(made.bytes);
-        if (made.single || made.is_empty)
-          return std::move(made.single);
-        if (is_evicted_in_part(key, made)) {
-          require_done(client_.ask({"DEL", key.name}), "key " + shown(key.name));
-          break;
-        }
-        if (beginning == 1 || made.kind != kv::kind::list || has_all(key, made.length))
-          break;
-        if (beginning == most_beginnings)
-          throw given_up{exit_code::failed,
-                         to_string(settings_.at) + ": key " + shown(key.name)
-                             + ": the list has not the length that the file gives it"};
-      } catch (const outcome_unknown& unknown) {
-        if (beginning == most_beginnings)
-          require_done(unknown.answer, "key " + shown(key.name));
-      }
-      // This waits until there is a leader again.
-      static_cast<void>(client_.ask({"DEL", commands.scratch().empty() ? key.name : commands.scratch()}));
-    }
-    ++written_;
-    return std::nullopt;
-  }
-
-  void send_part(const words& command, const rdb_key& key, const rdb_reader& from) {
-    has_begun_ = true;
-    tell("writing " + keys_in_words(written_), from.read_bytes());
-    if (!signals_)
-      signals_.emplace();
-    const auto until = std::chrono::steady_clock::now() + settings_.timeout;
-    resp_reply answer;
-    do {
-      if (signals_->wait_for({}))
-        throw given_up{exit_code::failed, "stopped by a signal"};
-      answer = client_.ask_once(command);
-    } while (answer.is_error("OOM") && waits_for_memory(until));
-    if (answer.is_lost() || is_no_leader(answer))
-      throw outcome_unknown{answer};
-    require_done(answer, "key " + shown(key.name));
-  }
-
-  /// If a cache evicts a key between two parts, the later parts make a new, incomplete one.
-  [[nodiscard]] bool is_evicted_in_part(const rdb_key& key, const key_commands::outcome& made) {
-    if (!is_cache() || kv::is_volatile(policy_)) // A key gets its deadline last.
-      return false;
-    const auto length = client_.ask({length_command(made.kind), key.name});
-    if (length.number >= static_cast<std::int64_t>(made.length))
-      return false;
-    const bool is_certain = length.what == resp_reply::kind::integer && !made.has_field_deadlines;
-    return is_certain || evicted_meanwhile() > 0;
-  }
-
-  /// A part of an earlier beginning may have come late, and a list takes it once more.
-  [[nodiscard]] bool has_all(const rdb_key& key, std::uint64_t list_length) {
-    return client_.ask({"LLEN", key.name}).number == static_cast<std::int64_t>(list_length)
-        || key.has_expired(unix_milliseconds());
   }
 
   const restore_settings& settings_;
   mapped_file file_;
   patient_client client_;
   progress_line progress_;
+  large_key_writer large_{client_, settings_, progress_};
+  large_key_writer::old_value old_value_ = large_key_writer::old_value::none;
   std::int64_t begun_at_ = unix_milliseconds();
   std::set<unsigned> databases_;
   unsigned database_ = 0;
-  users::shared_table users_;
-  std::vector<words> user_commands_;
+  std::optional<user_restore> users_;
   std::vector<std::string> libraries_;
   key_batches batches_;
-  std::uint64_t last_key_ = 0;          ///< The place in the file of the last key that is wanted.
-  std::optional<held_signals> signals_; ///< While a large key is being written.
-  std::string partial_key_;             ///< A sentence on the key at which the restore has stopped, if it was large.
-  bool has_begun_ = false;              ///< A write was sent, answered or not.
-  std::int64_t ahead_ = 0;              ///< How far this machine's clock is ahead of the node's, in milliseconds.
+  std::uint64_t last_key_ = 0; ///< The place in the file of the last key that is wanted.
+  bool has_begun_ = false;     ///< A write was sent, answered or not.
+  std::int64_t ahead_ = 0;     ///< How far this machine's clock is ahead of the node's, in milliseconds.
   std::uint64_t written_ = 0;
   std::uint64_t expired_ = 0;
   kv::eviction_policy policy_ = kv::eviction_policy::noeviction;
   bool has_keys_ = false;                     ///< One of the file's databases had keys before the restore.
-  bool is_empty_cache_ = false;               ///< Likewise before the restore.
+  bool has_leftovers_ = false;                ///< Some of those are scratch keys of another run.
+  bool is_empty_cache_ = false;               ///< Before the restore.
   std::optional<std::uint64_t> cache_budget_; ///< What is left for evictable keys, if not all of them fit.
   std::optional<renewal_pace> pace_;
   std::uint64_t left_out_ = 0;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "app/cli/backup/key_commands.hpp"
+#include "app/cli/backup/scratch_keys.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
 #include "app/commands/rdb/function_dump.hpp"
@@ -29,7 +30,8 @@ public:
       if ((keys + expired) % 1000 == 0)
         progress.show(std::chrono::steady_clock::now(),
                       "reading: " + size_in_words(from.read_bytes()) + " of " + size_in_words(file.size()));
-      add(commands, from, *key);
+      if (!is_scratch_name(key->name))
+        add(commands, from, *key);
     }
     progress.clear();
     left_out = from.finish();
@@ -68,9 +70,12 @@ private:
       ++expired;
       return;
     }
+    key_ = key.name;
     const auto made = commands.make(from, key, [&](const words& each) { call(key.database, each); });
     if (made.single)
       call(key.database, *made.single);
+    for (const auto& each : made.renaming)
+      call(key.database, each);
     if (made.has_field_deadlines)
       need_level(feature::newer_commands);
     keys += made.is_empty ? 0 : 1;
@@ -82,7 +87,7 @@ private:
     std::string content;
     kv::append_opcode(content, kv::opcode::call);
     commands::append_call(content, header, std::vector<std::string_view>{arguments.begin(), arguments.end()});
-    apply(content, arguments[arguments.size() > 1 ? 1 : 0], feature::newer_commands);
+    apply(content, key_, feature::newer_commands);
   }
 
   void load_library(std::string_view code) {
@@ -122,6 +127,7 @@ private:
   }
 
   feature_level level_ = 1;
+  std::string key_; ///< The one that is being loaded.
 };
 
 } // namespace troupe::backup

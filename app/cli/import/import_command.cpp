@@ -5,6 +5,7 @@
 #include "app/cli/backup/mapped_file.hpp"
 #include "app/cli/import/import_target.hpp"
 #include "app/cli/import/replication_link.hpp"
+#include "app/cli/import/source_commands.hpp"
 #include "app/cli/import/source_replicas.hpp"
 #include "app/cli/import/stream_decoder.hpp"
 #include "app/cli/progress_line.hpp"
@@ -83,9 +84,21 @@ struct followed_source {
 
 /// What the masters of the source report together.
 struct source_report {
-  std::optional<std::int64_t> offset; ///< Their sum. Nothing if it proves nothing.
-  std::string doubt = {};             ///< Why there is no offset, as the rest of a sentence about the source.
+  std::optional<std::int64_t> offset;      ///< Their sum. Nothing if it proves nothing.
+  std::string doubt = {};                  ///< Why there is no offset, as the rest of a sentence about the source.
+  pause_state pause = pause_state::paused; ///< Of the least sure master. Only `--finish` checks it.
+  std::string least_paused = {};           ///< That master's address.
 };
+
+/// Returns what `--finish` knows of the source's clients when it ends the import.
+std::string verdict_on(const source_report& source) {
+  if (source.pause == pause_state::paused)
+    return "switching is safe while the source stays paused";
+  return "the source " + source.least_paused
+      + (source.pause == pause_state::hidden ? " cannot show whether its writes are paused"
+                                             : " is not paused, but has no clients")
+      + ", so check that its clients stay stopped; a later write is not copied";
+}
 
 class import_run {
 public:
@@ -366,9 +379,11 @@ private:
   std::uint64_t load_file(followed_source& from, const spool& file) {
     import_step step;
     const auto loaded = walk_file(from, file, "loading", [&](imported_command command) {
+      const bool is_tied = is_tied_to_previous(command.words);
       import_step next;
       next.add(std::move(command));
-      if (step.writes > 0 && !step.has_room_for(next, target_->limits()))
+      if (step.writes > 0
+          && !(is_tied ? step.may_join(next, target_->limits()) : step.has_room_for(next, target_->limits())))
         target_->load(std::exchange(step, {}));
       step.append(std::move(next));
     });
@@ -431,9 +446,7 @@ private:
         show(doing + ": " + std::to_string(found.keys) + " keys, " + size_in_words(from.read_bytes()) + " of "
              + size_in_words(file.size()));
       };
-      auto made = commands.make(from, *key, send);
-      if (made.single)
-        send(std::move(*made.single));
+      const auto made = make_imported_key(commands, from, *key, send);
       found.keys += made.is_empty ? 0 : 1;
       found.memory_bytes += made.bytes;
       if (made.kind == kv::kind::string && made.length > kv::max_value_bytes)
@@ -445,7 +458,7 @@ private:
     return found;
   }
 
-  /// Applies the stream. Returns once switching is safe, and only with `--finish`.
+  /// Applies the stream. Returns once the source's writes have stopped, and only with `--finish`.
   void follow() {
     std::deque<stream_decoder> decoders;
     for (const auto& each : sources_)
@@ -458,7 +471,7 @@ private:
         is_busy = advance(each, decoders[each.number], wait) || is_busy;
       if (now() - compared_at < 250ms)
         continue;
-      if (compare_offsets(sum_of_offsets(), now() - written_at_ >= quiet_span) && settings_.finishes)
+      if (compare_offsets(sum_of_offsets(), now() - written_at_ >= quiet_span))
         return;
       compared_at = now();
     }
@@ -519,11 +532,11 @@ private:
 
   /// Asks every master for its role, its slots and its offset. Throws if one is no longer the master of those slots.
   source_report ask_masters(bool is_quiet) {
-    std::int64_t sum = 0;
+    source_report all{0};
     std::set<std::string> topologies;
     const auto doubt = is_quiet ? ask_replicas() : "";
     for (auto& each : sources_) {
-      const auto its = each.link.status(); // Last, so that its offset is fresh.
+      const auto its = each.link.status(settings_.finishes && is_quiet); // Last, so that its offset is fresh.
       if (its && its->has_lost_master)
         return {{}, "is a replica that has lost its master"};
       if (!its || !each.link.is_connected() || its->history != each.link.history())
@@ -534,24 +547,41 @@ private:
         return {{}, "has just changed its replicas or its replication id"};
       if (const auto& named = each.sentinel_master; named && is_replaced_by(*named, each, *its))
         return {{}, "is not the master that Sentinel names; go on with --from " + in_plain(to_string(*named), 300)};
-      sum += its->offset;
+      *all.offset += its->offset;
+      if (settings_.finishes && its->pause > all.pause) {
+        all.pause = its->pause;
+        all.least_paused = in_plain(to_string(each.link.master().address), 300);
+      }
       topologies.insert(its->topology);
     }
     if (topologies.size() > 1) // A master that is cut off does not know that it was replaced.
       return {{}, "has masters that disagree on who owns the slots, as in a failover; see redis-cli --cluster check"};
     if (!doubt.empty())
       return {{}, doubt};
-    return {sum};
+    return all;
   }
 
-  /// Shows the lag. Returns whether switching is safe. No master is behind its position, so equal sums mean that each
+  /// Prints once for each master that `--finish` waits for its pause.
+  void ask_for_pause(const std::string& master) {
+    if (asked_to_pause_.insert(master).second)
+      print("not safe to switch: the source " + master
+            + " is not paused, and has clients. Stop their writes, suspend any Sentinel's failovers, and send it "
+              "CLIENT PAUSE 600000 WRITE. The import then finishes");
+  }
+
+  /// Shows the lag. Returns whether the import may end. No master is behind its position, so equal sums mean that each
   /// is at its own.
   bool compare_offsets(std::int64_t offset, bool is_quiet) {
     const auto source = ask_masters(is_quiet);
-    const bool is_safe = source.offset == offset && is_quiet;
+    const bool is_safe = source.offset == offset && is_quiet && source.pause < pause_state::pending;
+    if (source.offset == offset && source.pause == pause_state::serving)
+      ask_for_pause(source.least_paused);
     if (is_safe && !is_reported_safe_)
-      print("switching is safe while the source's clients stay stopped: no write for 2 s, and both offsets are "
-            + std::to_string(offset) + (settings_.finishes ? "" : ". To switch, run troupe import with --finish"));
+      print((settings_.finishes ? verdict_on(source) : "switching is safe once the source is paused")
+            + ": no write for 2 s, and both offsets are " + std::to_string(offset)
+            + (settings_.finishes ? "" : ". To switch, pause it, and run troupe import with --finish"));
+    if (is_safe && settings_.finishes)
+      return true;
     // A PING of the source makes the offsets differ for a moment, and changes nothing.
     const bool keeps_up = source.offset && offset >= std::exchange(source_offset_, *source.offset);
     const bool stays_safe = is_safe || (is_reported_safe_ && keeps_up && is_quiet);
@@ -565,11 +595,11 @@ private:
         ? size_in_words(static_cast<std::uint64_t>(std::max<std::int64_t>(*source.offset - offset, 0)))
         : "unknown";
     show("following: offset " + std::to_string(offset) + ", lag " + lag + ", " + std::to_string(writes_) + " writes"
-         + (stays_safe               ? ", safe to switch"
+         + (stays_safe               ? ", safe to switch once the source is paused"
                 : !source.offset     ? ", not safe to switch: the source " + source.doubt
-                : settings_.finishes ? ", waiting for them to stop"
+                : settings_.finishes ? ", waiting for the source's pause"
                                      : ""));
-    return is_safe;
+    return false;
   }
 
   const import_settings& settings_;
@@ -581,6 +611,7 @@ private:
   std::string_view remedy_ = "Nothing was written"; ///< What a failure at this point leaves to do.
   bool has_begun_ = false;
   bool is_reported_safe_ = false;
+  std::set<std::string> asked_to_pause_;
   std::int64_t source_offset_ = 0; ///< At the last comparison.
   std::uint64_t writes_ = 0;
   instant written_at_{};

@@ -23,12 +23,6 @@ constexpr std::uint64_t most_spooled_bytes = std::uint64_t{16} << 30;
 /// A master sends PING every ten seconds by default.
 constexpr duration least_silence = 15s;
 
-std::string field_of_info(const std::string& info, const std::string& name) {
-  const auto at = info.find('\n' + name + ':');
-  const auto begin = at + name.size() + 2;
-  return at == info.npos ? "" : info.substr(begin, info.find('\r', begin) - begin);
-}
-
 /// Reads `ip=HOST,port=PORT,...`. An importer has the port 0.
 std::optional<endpoint> replica_in(const std::string& field) {
   const auto at = field.find(",port=");
@@ -40,6 +34,12 @@ std::optional<endpoint> replica_in(const std::string& field) {
 }
 
 } // namespace
+
+std::string field_of_info(const std::string& info, const std::string& name) {
+  const auto at = info.find('\n' + name + ':');
+  const auto begin = at + name.size() + 2;
+  return at == info.npos ? "" : info.substr(begin, info.find('\r', begin) - begin);
+}
 
 std::optional<source_status> status_in_info(const std::string& info) {
   const auto offset = strict_integer(field_of_info(info, "master_repl_offset"));
@@ -62,7 +62,8 @@ std::optional<source_status> status_in_info(const std::string& info) {
 replication_link::replication_link(const import_settings& settings, source_master master, listener notify)
     : settings_{settings}, master_{std::move(master)}, notify_{std::move(notify)},
       replica_{connection_to({master_.address}, settings.source_access, settings.timeout)},
-      observer_{connection_to({master_.address}, settings.source_access, settings.timeout)} {}
+      observer_{connection_to({master_.address}, settings.source_access, settings.timeout)}, pause_{settings, master_} {
+}
 
 void replication_link::fail(const resp_reply& why) const {
   auto words = in_plain(why.text, 400);
@@ -166,15 +167,17 @@ source_status replication_link::read_info() {
   return *found;
 }
 
-std::optional<source_status> replication_link::status() {
+std::optional<source_status> replication_link::status(bool checks_pause) {
   const auto deadline = now() + 2s;
-  cluster_connection::command_list questions{{"INFO", "replication"}};
+  cluster_connection::command_list questions{{"INFO", checks_pause ? "default" : "replication"}};
   if (is_in_redis_cluster_)
     questions.push_back({"CLUSTER", "NODES"});
   const auto replies = observer_.try_once(questions, {deadline, deadline}).replies;
   auto found = status_in_info(replies.front().text);
   if (!found || replies.back().what != resp_reply::kind::bulk)
     return std::nullopt;
+  if (checks_pause)
+    found->pause = pause_.check(replies.front().text);
   return checked(std::move(*found), replies.back());
 }
 

@@ -4,6 +4,7 @@
 
 #include "app/cli/import/import_step.hpp"
 #include "app/cli/import/source_master.hpp"
+#include "app/cli/import/source_pause.hpp"
 #include "app/cli/import/spool.hpp"
 #include "app/cli/options/program_options.hpp"
 
@@ -22,7 +23,11 @@ struct source_status {
   std::optional<endpoint> replica_of = {};
   std::string topology = {};           ///< See `source_cluster::topology`.
   std::vector<endpoint> replicas = {}; ///< Importers do not count.
+  pause_state pause = pause_state::pending;
 };
+
+/// Returns an empty text if `info` lacks the field.
+[[nodiscard]] std::string field_of_info(const std::string& info, const std::string& name);
 
 /// Returns nothing unless `info` has a replication offset.
 [[nodiscard]] std::optional<source_status> status_in_info(const std::string& info);
@@ -43,7 +48,8 @@ public:
   /// Refuses a replica if `needs_master`.
   [[nodiscard]] source_status require_status();
   /// Returns nothing if the source does not reply soon. Refuses the same sources.
-  [[nodiscard]] std::optional<source_status> status();
+  /// Only `checks_pause` sets `source_status::pause`.
+  [[nodiscard]] std::optional<source_status> status(bool checks_pause = false);
 
   /// Writes the source's RDB file to `file`. Returns the offset at which its stream follows.
   /// Calls `progress` at least once a second.
@@ -91,6 +97,7 @@ private:
   std::function<void()> while_waiting_; ///< Only while the RDB file is fetched.
   cluster_connection replica_;
   cluster_connection observer_;
+  pause_probe pause_;
   spool stream_;
   std::string unread_; ///< Of the reply to PSYNC.
   std::string history_;

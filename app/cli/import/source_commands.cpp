@@ -140,6 +140,28 @@ std::uint64_t estimated_work(std::string_view name, const source_command& comman
   return farthest > kv::max_value_bytes ? std::min<std::uint64_t>(farthest, kv::max_answer_bytes) + 1024 : 0;
 }
 
+// Each step runs exactly once, and no key expires, is evicted or takes a client's write. So no part can be missing.
+backup::key_commands::outcome make_imported_key(backup::key_commands& maker, backup::rdb_reader& from,
+                                                const backup::rdb_key& key, const backup::key_commands::sender& send) {
+  bool has_begun = false;
+  std::string pieces;
+  auto made = maker.make(from, key, [&](source_command each) {
+    if (!std::exchange(has_begun, true))
+      send({"DEL", key.name, maker.parts_key()}); // The old value and the new one may not both fit.
+    if (!maker.pieces_key().empty() && std::exchange(pieces, maker.pieces_key()) != maker.pieces_key())
+      send({"DEL", pieces});
+    const bool adds_part = maker.pieces_key().empty() || each[0] == "TROUPE";
+    send(std::move(each));
+    if (adds_part)
+      send({"EXPIRE", maker.parts_key(), "1"});
+  });
+  if (made.single)
+    send(std::move(*made.single));
+  for (auto& each : made.renaming)
+    send(std::move(each));
+  return made;
+}
+
 std::vector<source_command> restore_in_parts(const source_command& restore, const import_limits& limits,
                                              std::uint64_t seed) {
   const auto file = file_of_restore(restore);
@@ -149,14 +171,7 @@ std::vector<source_command> restore_in_parts(const source_command& restore, cons
     throw backup::unreadable{"its payload has no value"};
   backup::key_commands maker{limits, seed};
   std::vector<source_command> all;
-  std::string scratch;
-  auto made = maker.make(from, *key, [&](source_command each) {
-    if (!maker.scratch().empty() && std::exchange(scratch, maker.scratch()) != maker.scratch())
-      all.push_back({"DEL", scratch});
-    all.push_back(std::move(each));
-  });
-  if (made.single)
-    all.push_back(std::move(*made.single));
+  make_imported_key(maker, from, *key, [&](source_command each) { all.push_back(std::move(each)); });
   return all;
 }
 

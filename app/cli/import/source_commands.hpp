@@ -17,6 +17,17 @@ namespace troupe::importing {
 /// Returns an estimate of what the command spends at most. `name` is in lower case.
 [[nodiscard]] std::uint64_t estimated_work(std::string_view name, const backup::words& command);
 
+/// Calls `send` with all commands that make the present key of `from`. They may be begun again at any point.
+/// A large key gets its name last. If the import is aborted before, its parts expire.
+backup::key_commands::outcome make_imported_key(backup::key_commands& maker, backup::rdb_reader& from,
+                                                const backup::rdb_key& key, const backup::key_commands::sender& send);
+
+/// Returns whether such a command belongs into the step of the one before. An abort between them would leave a
+/// scratch key that never expires.
+[[nodiscard]] inline bool is_tied_to_previous(const backup::words& command) {
+  return command[0] == "EXPIRE" || command[0] == "RENAME";
+}
+
 /// Returns commands that make the key of a RESTORE as that of an RDB file. They may be begun again at any point.
 /// Throws `backup::unreadable` if no node can hold the value.
 [[nodiscard]] std::vector<backup::words> restore_in_parts(const backup::words& restore, const import_limits& limits,

@@ -222,11 +222,15 @@ void stream_decoder::add_whole(const std::string& name, backup::words command) {
 }
 
 void stream_decoder::add_repeatable(std::vector<backup::words> parts) {
-  close();
   for (auto& each : parts) {
-    open_.add(in_place(std::move(each)));
-    close();
+    const bool is_tied = is_tied_to_previous(each);
+    import_step next;
+    next.add(in_place(std::move(each)));
+    if (!is_tied || !open_.may_join(next, limits_))
+      close();
+    open_.append(std::move(next));
   }
+  close();
 }
 
 void stream_decoder::add_restore_in_parts(const backup::words& command, const std::string& what) try {

@@ -98,11 +98,18 @@ std::vector<setting> restore_table() {
   table.push_back(
       a_toggle(named("replace", "Settings",
                      "Write also if there are keys already: those of the same names are replaced, and "
-                     "others stay. So are users of the same names."),
+                     "others stay. With --users, so are users."),
                [](program_options& options) -> bool& { return std::get<restore_settings>(options).replace; }));
   table.push_back(
       a_toggle(named("keys-only", "Settings", "Leave out the users, functions and settings that the backup has."),
                [](program_options& options) -> bool& { return std::get<restore_settings>(options).keys_only; }));
+  table.push_back(
+      a_toggle(named("users", "Settings",
+                     "Add the backup's users that the cluster lacks, even those that were deleted on purpose."),
+               [](program_options& options) -> bool& { return std::get<restore_settings>(options).users; }));
+  table.push_back(
+      a_toggle(named("users-only", "Settings", "Like --users, but write no keys and no functions."),
+               [](program_options& options) -> bool& { return std::get<restore_settings>(options).users_only; }));
   table.push_back(restored_shards());
   table.front().required = false; // See `choose_target`.
   const std::string section = "A new cluster, instead of --at";
@@ -136,7 +143,8 @@ std::vector<setting> import_table() {
                   [](program_options& options) -> endpoint& { return std::get<import_settings>(options).from; }));
   table.push_back(node_addresses(
       section, [](program_options& options) -> endpoint_list& { return std::get<import_settings>(options).at; }));
-  table.push_back(toggle("finish", "End the import once switching is safe. The cluster then takes writes.",
+  table.push_back(toggle("finish",
+                         "End the import once the source's writes have stopped. The cluster then takes writes.",
                          &import_settings::finishes));
   table.push_back(toggle("flush", "Begin anew: delete all keys and functions of the cluster, and copy the source's.",
                          &import_settings::flushes));

@@ -280,7 +280,7 @@ Exit code 3 if there is no leader, 4 if nothing answers.
 
 examples
   troupe backup --at 127.0.0.1:7001 /backup/$(date +%F).rdb
-  troupe backup --at 127.0.0.1:7001 - | gzip > monday.rdb.gz
+  (umask 077; troupe backup --at 127.0.0.1:7001 - | gzip > monday.rdb.gz)
   troupe backup --at 127.0.0.1:7001 --keep 7 /backup
 )";
 
@@ -292,7 +292,8 @@ usage: troupe import --from HOST:PORT --at HOST:PORT[,...] [--finish] [--flush]
 
 It connects to the source as a replica, loads its RDB file, and then executes each of its writes exactly once.
 Meanwhile the cluster serves reads, refuses writes, and lets no key expire. The cluster must be empty at first.
-To switch, stop the source's clients, run it with --finish, and then point the clients at the cluster.
+To switch, stop the source's clients, send it CLIENT PAUSE 600000 WRITE, run --finish, and point the clients at the cluster.
+--finish waits while the source shows that it is not paused, and has clients. Under Sentinel, first suspend failovers.
 After a failure, run it again without --flush. It resumes, or explains why it must begin again with --flush.
 For a node of a Redis Cluster, all its masters are followed. No slot may move meanwhile.
 
@@ -311,9 +312,10 @@ usage: troupe restore FILE --at HOST:PORT[,...]
 
 FILE is one of `troupe backup`, or the dump.rdb of Redis up to 8.8 or of Valkey. All of it is read and checked before anything
 is written. An append-only file is refused: `redis-cli --rdb dump.rdb` gets a whole file from a running Redis.
-Keys keep their deadlines: those whose time is over by now are left out. Clients see keys as they come, so
+Keys keep their deadlines: those whose time is over by now are left out. Clients see each key once it is whole, so
 let yours wait. Each run with --data founds a separate cluster: run it once, and move the directories to their machines.
-The users of a backup are written last. Those that the cluster has already stay, but for a `default` without password or limit.
+With --at, the backup's users need --users, unless the cluster has never changed any. They are written last.
+Those that the cluster has already stay, but for a `default` without password or limit. --users --replace sets them back.
 The keys must fit below maxmemory. An empty cache takes what it can hold, and the rest is counted as left out.
 --data applies the replicated settings of a backup, such as maxmemory-policy. --at only names those that differ.
 After troupe shard repair, --shards RANGES --replace fills only the shards that have lost their data.
@@ -546,7 +548,8 @@ std::string verb_help(verb which, bool shows_all) {
     out << "  --config FILE\n      A TOML file with settings.\n"
            "  --print-config\n      Show every value with where it came from, and end.\n";
   if (which == verb::node)
-    out << "  --as-defaults\n      Let variables and the file override the settings' flags. The image's default command has it.\n";
+    out << "  --as-defaults\n      Let variables and the file override the settings' flags. The image's default "
+           "command has it.\n";
   out << "  --help, -h\n      Show the help.\n";
   if (std::ranges::any_of(table, &setting::is_advanced))
     out << "  --help-all\n      Show the help with all " << table.size() << " settings.\n";

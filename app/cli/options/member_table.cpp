@@ -140,6 +140,11 @@ std::vector<std::string> choose_target(restore_settings& restore, const std::vec
   if (!restore.shards.empty() && at > data)
     return {"--shards goes with --at: a new cluster takes all keys"};
   restore.keys_only = restore.keys_only || !restore.shards.empty();
+  restore.users = restore.users || restore.users_only;
+  if (restore.users && restore.keys_only)
+    return {"users: stands beside keys-only or shards, which leave the users out; give one of the two"};
+  if (restore.users_only && at > data)
+    return {"--users-only goes with --at: a new cluster takes all keys"};
   if (at < data)
     restore.data_directories.clear();
   return {};

@@ -28,10 +28,10 @@ enum class log_format { text, json };
 /// `troupe node`.
 struct node_settings {
   peer_id id;
-  std::vector<peer_address> peers; ///< Sorted by id; this node included.
-  endpoint listen;                 ///< Where the peers' links are accepted.
-  endpoint client;                 ///< Where Redis clients are accepted.
-  endpoint cluster_client;         ///< Where clients of Redis Cluster are accepted. Without a host: nowhere.
+  std::vector<peer_address> peers;   ///< Sorted by id; this node included.
+  endpoint listen;                   ///< Where the peers' links are accepted.
+  endpoint client;                   ///< Where Redis clients are accepted.
+  endpoint cluster_client;           ///< Where clients of Redis Cluster are accepted. Without a host: nowhere.
   endpoint announced_cluster_client; ///< Where those reach the node. Without a host: see `announced_client`.
   endpoint sentinel_client;          ///< Where the node is only a sentinel. Without a host: nowhere.
   bool is_sharded = false;
@@ -68,7 +68,7 @@ struct node_settings {
   std::string debug_command = "no"; ///< Who may say DEBUG: `yes`, `no` or `local`.
   std::uint64_t max_memory = 0;     ///< Bytes that the process may take up; 0: no bound.
   bool has_memory_backstop = true;
-  bool is_log_window_given = false; ///< Otherwise it shrinks on a small node.
+  bool is_log_window_given = false;  ///< Otherwise it shrinks on a small node.
   bool has_default_snapshots = true; ///< No setting for snapshots is given.
   std::string max_memory_policy = "noeviction";
   std::uint64_t max_input_all = 0;  ///< Commands of all of them that are not whole or wait for earlier ones, in bytes.
@@ -243,6 +243,8 @@ struct restore_settings {
   std::string cluster;
   bool replace = false;           ///< Also where there are keys already.
   bool keys_only = false;         ///< The users are left out.
+  bool users = false;             ///< The users are restored, also if the cluster has changed its own.
+  bool users_only = false;        ///< Nothing else is. It implies `users`.
   std::set<std::uint16_t> shards; ///< If there are any, only their keys are written.
   duration timeout{};
   server_access access;
