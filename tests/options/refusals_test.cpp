@@ -189,7 +189,8 @@ TEST_CASE("A key of the file refuses what is of another kind than a value") {
         made_up_world world;
         world.files["f.toml"] = "\n" + of.name + " = " + odd + "\n";
         must_say(refusal_of({std::string{name_of(which)}, "--config", "f.toml"}, world),
-                 "file f.toml, line 2: '" + of.name + "' is neither a string, an integer nor a boolean");
+                 "file f.toml, line 2: '" + of.name
+                     + (of.is_secret ? "' has no quotes" : "' is neither a string, an integer nor a boolean"));
       }
 }
 

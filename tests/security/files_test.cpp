@@ -181,6 +181,30 @@ TEST_CASE("a password comes from a file or the environment, to the letter, and i
   check_says(said({"--print-config"}), "# requirepass: set and not shown");
 }
 
+TEST_CASE("an empty variable, or a password without quotes in TOML, starts no node") {
+  const auto error = [](const made_up_world& world, const word_list& words) {
+    const auto result = world.run(words);
+    return std::holds_alternative<early_end>(result) ? std::get<early_end>(result).text : "";
+  };
+  for (const std::string variable : {"TROUPE_REQUIREPASS", "TROUPE_PASSWORD_FILE"})
+    for (const auto* value : {"", " ", "''"}) {
+      made_up_world world;
+      world.files = {{"/pw", "hush"}, {"/node.toml", "requirepass = '0x10'"}};
+      world.variables[variable] = value;
+      check_says(error(world, good_node), variable + " is set but empty");
+      CHECK(error(world, good_node + word_list{"--password-file", "/pw"}).empty());
+      CHECK(error(world, good_node + word_list{"--config", "/node.toml"}).empty());
+      CHECK(error(world, {"status", "--at", "127.0.0.1:1"}).empty());
+    }
+  for (const std::string value : {"0x10", "4711", "4_711", "47e11", "false"}) {
+    made_up_world world;
+    world.files["/node.toml"] = "requirepass = " + value;
+    const auto text = error(world, good_node + word_list{"--config", "/node.toml"});
+    check_says(text, "put the password in quotes");
+    CHECK_FALSE(contains(text, value));
+  }
+}
+
 TEST_CASE("other machines may reach a node that keeps strangers out, and no other without --insecure") {
   made_up_world world;
   world.files["/pw"] = "secret";

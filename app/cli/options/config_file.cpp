@@ -38,9 +38,13 @@ collected_file collect_file(verb which, const std::string& path, const surroundi
     for (const auto& [key, value] : table) {
       const auto name = std::string{key.str()};
       const auto line = file + ", line " + std::to_string(value.source().begin.line) + ": ";
-      if (std::none_of(known.begin(), known.end(), [&](const setting& each) { return each.name == name; }))
+      const auto found = std::ranges::find(known, name, &setting::name);
+      if (found == known.end())
         result.wrong.push_back(line + "'" + in_plain(name) + "' is no setting of troupe " + std::string{name_of(which)}
                                + instead_of(name, which, [](const setting& each) { return each.name; }, {}));
+      else if (found->is_secret && !value.is_string())
+        result.wrong.push_back(line + "'" + name
+                               + "' has no quotes, so TOML does not take it to the letter; put the password in quotes");
       else if (auto text = written(value))
         result.values.emplace(name, std::move(*text));
       else

@@ -68,7 +68,8 @@ constexpr std::string_view precedence = R"(
 settings
   Each can be given in three ways. The first that says anything counts:
     1. as a flag:          --heartbeat 50ms
-    2. in the environment: TROUPE_HEARTBEAT=50ms (an empty variable counts as not set)
+    2. in the environment: TROUPE_HEARTBEAT=50ms (an empty variable counts as not set, but a node without a
+       password refuses an empty TROUPE_REQUIREPASS or TROUPE_PASSWORD_FILE)
     3. in a TOML file:     heartbeat = "50ms" (--config FILE, or TROUPE_CONFIG=FILE)
   --print-config shows every value with where it came from, as such a file, and ends.
   Quotes, blanks and line ends around a value do not count, nor do those beside the commas of a list. In a path, ~ is the

@@ -3,6 +3,8 @@
 #include "app/cli/options/shown.hpp"
 #include "app/cli/options/value_kinds.hpp"
 
+#include <spdlog/fmt/fmt.h>
+
 #include <algorithm>
 
 namespace troupe {
@@ -112,6 +114,19 @@ problem read_password(program_options& options, std::vector<resolved_value>& val
   return std::nullopt;
 }
 
+/// Refuses an empty variable that would leave the node open. A script that fails to read its secret leaves one.
+problem check_empty_variables(const node_settings& node, std::vector<resolved_value>& values,
+                              const surroundings& world) {
+  if (!node.client_password.empty() || value_named(values, "password-file").from != source::none)
+    return std::nullopt;
+  for (const std::string name : {"requirepass", "password-file"})
+    if (const auto variable = value_named(values, name).of->variable(); world.variable(variable))
+      return fmt::format("{}: environment variable {} is set but empty, and nothing else gives a password; give it a "
+                         "value, or unset it if clients are to need no password",
+                         name, variable);
+  return std::nullopt;
+}
+
 problem complete_tls(node_settings& node, std::vector<resolved_value>& values) {
   const auto fall_back = [&](std::string_view name, tls_mode& mode, tls_mode to) {
     if (auto& value = value_named(values, name); value.from == source::none) {
@@ -188,6 +203,8 @@ std::vector<std::string> complete_security(program_options& options, std::vector
          {read_password(options, values, world), node != nullptr ? complete_tls(*node, values) : complete_tls(*access)})
       if (each)
         wrong.push_back(*each);
+  if (const auto fault = node != nullptr ? check_empty_variables(*node, values, world) : std::nullopt)
+    wrong.push_back(*fault);
   if (auto* import = std::get_if<import_settings>(&options)) {
     const std::string prefix{source_prefix};
     for (const auto& each :
