@@ -36,6 +36,7 @@ constexpr std::string_view client_help_lines[] = {
     "    * TYPE (NORMAL|MASTER|REPLICA|PUBSUB)",
     "    * SKIPME (YES|NO)",
     "      Skip killing current connection (default: yes).",
+    "    USER, alone or with SKIPME, reaches all nodes. The reply counts the connections of this node.",
     "LIST [TYPE (NORMAL|MASTER|REPLICA|PUBSUB)] [ID <client-id> [<client-id> ...]]",
     "    Return information about client connections of this node.",
     "NO-EVICT (ON|OFF)",
@@ -169,6 +170,32 @@ void client_info(node_call& c) {
   c.reply.verbatim(describe_client(c.node, c.client) + '\n');
 }
 
+/// Ends the next clients of this node that fit. Returns whether none is left.
+bool kill_here(node_call& c, const client_filter& filter, client_walk& walk) {
+  return walk_on(c.node, filter, walk, [&](client_state& client) {
+    ++walk.matches;
+    if (&client == &c.client) {
+      walk.matches_caller = true;
+    } else {
+      client.is_killed = true;
+      c.actions.emplace_back(client_action::kill{client.who.id});
+    }
+  });
+}
+
+/// Ends the command's wait for its entry. Returns why the entry has failed; empty if the user's logins have ended.
+/// The caller's login outlasts its own entry, but not that of another client.
+std::string finish_user_change(client_state& client) {
+  const auto ended = std::move(client.user_change);
+  const auto& reply = *ended->reply;
+  if (auto& own = client.as; std::exchange(own.is_spared, false)) {
+    if (ended->table && reply == ':' + std::to_string(own.made_at) + "\r\n")
+      own.made_at = ended->table->version();
+    --own.generation; // The connection checks its login again.
+  }
+  return reply.starts_with('-') ? reply.substr(1, reply.size() - 3) : "";
+}
+
 void client_kill(node_call& c) {
   const auto read = read_kill_filter(c.arguments.subspan(2), c.client.who.id, c.node.now);
   if (!read.wrong.empty())
@@ -179,21 +206,28 @@ void client_kill(node_call& c) {
     return c.error_about("ERR No such user ", *filter.user);
   if (!walk)
     walk = walk_for(c.node, filter);
-  const bool is_whole = walk_on(c.node, filter, *walk, [&](client_state& client) {
-    ++walk->matches;
-    if (&client == &c.client) {
-      walk->matches_caller = true;
-    } else {
-      client.is_killed = true;
-      c.actions.emplace_back(client_action::kill{client.who.id});
-    }
-  });
-  if (!is_whole)
+  std::string failure;
+  if (c.client.user_change) {
+    failure = finish_user_change(c.client);
+  } else if (!kill_here(c, filter, *walk)) {
     return;
+  } else if (filter.is_whole_user() && !c.node.other_nodes().empty()) {
+    if (has_feature(c.node.level, feature::user_kills)) {
+      c.client.as.is_spared = c.client.as.user == *filter.user;
+      c.client.user_change = std::make_unique<wanted_user_change>();
+      c.client.user_change->entry = users::end_logins_entry(*filter.user);
+      return;
+    }
+    failure =
+        "ERR CLIENT KILL USER reaches other nodes from feature level 7 on; send it to each node, or upgrade every "
+        "member, and run troupe upgrade finish";
+  }
   const auto count = walk->matches;
   c.client.is_closing = c.client.is_closing || walk->matches_caller; // The client still receives this reply.
   walk.reset();
-  if (c.size() > 3)
+  if (!failure.empty())
+    c.reply.error(failure + " (connections ended at this node: " + std::to_string(count) + ')');
+  else if (c.size() > 3)
     c.reply.integer(count);
   else if (count == 0)
     c.reply.error("ERR No such client");

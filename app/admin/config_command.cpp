@@ -1,6 +1,7 @@
 // CONFIG: shows and changes the settings of app/node/server_settings.hpp.
 #include "app/admin/node_call.hpp"
 #include "app/store/change_reports.hpp"
+#include "app/users/passwords.hpp"
 #include "messages/features.hpp"
 
 namespace troupe::resp {
@@ -18,6 +19,12 @@ constexpr std::string_view config_help_lines[] = {
     "    Not supported: a node's own configuration file is never written to.",
 };
 
+/// Only hashes are replicated. So a node can show a password only if it was given that one, and the password still
+/// holds.
+bool is_present_password(const node_state& node, std::string_view password) {
+  return node.access.find(users::default_user, node.requirepass())->has_password(users::hash_of(password));
+}
+
 void config_get(node_call& c) {
   std::size_t bytes = 0;
   for (const auto each : c.arguments.subspan(2))
@@ -28,15 +35,48 @@ void config_get(node_call& c) {
   c.reply.map(shown.size());
   for (const auto& [name, value] : shown) {
     c.reply.bulk(name);
-    c.reply.bulk(value);
+    c.reply.bulk(is_word(name, "requirepass") && !is_present_password(c.node, value) ? std::string_view{} : value);
   }
 }
 
-/// Returns whether the command sets `requirepass` while `default` has passwords of its own, which take its place.
-bool sets_unused_password(const node_call& c) {
+/// Returns the value that the command gives `requirepass`, if it names that.
+std::optional<std::string_view> new_password(const node_call& c) {
   for (std::size_t i = 2; i < c.size(); i += 2)
-    if (c.is(i, "requirepass") && !c.node.access.find(users::default_user, {})->needs_no_password)
-      return true;
+    if (c.is(i, "requirepass"))
+      return c[i + 1];
+  return std::nullopt;
+}
+
+/// Returns the error of a command that sets `requirepass` to `password`; empty if all its settings are good.
+std::string check_with_password(const node_call& c, std::string_view password) {
+  const std::string failed = "ERR CONFIG SET failed (possibly related to argument 'requirepass') - ";
+  if (!has_feature(c.node.level, feature::users))
+    return failed + "not every node of the cluster runs a release that knows users";
+  if (password.empty() && !c.node.requirepass().empty() && !c.node.other_nodes().empty())
+    return failed
+        + "this node was started with a password, which would count again; remove that from the settings of all "
+          "nodes, and restart them first";
+  return server_settings{c.node.settings}.set(c.arguments.subspan(2));
+}
+
+/// Gives `default` the password at all nodes, as Redis does at its one. Returns whether the change holds.
+/// Otherwise the command has an error, or is unfinished.
+bool changes_password(node_call& c, std::string_view password) {
+  if (const auto ended = std::move(c.client.user_change)) {
+    if (ended->reply->starts_with('-'))
+      c.reply.out() += *ended->reply;
+    return !ended->reply->starts_with('-');
+  }
+  if (const auto wrong = check_with_password(c, password); !wrong.empty()) {
+    c.reply.error(wrong);
+    return false;
+  }
+  const auto& access = c.node.access;
+  if (password.empty() && access.is_confirmed() && access.find(users::default_user, {})->needs_no_password)
+    return true;
+  const std::vector<std::string> rules{"resetpass", password.empty() ? "nopass" : '#' + users::hash_of(password)};
+  c.client.user_change = std::make_unique<wanted_user_change>();
+  c.client.user_change->entry = users::set_user_entry(users::default_user, rules);
   return false;
 }
 
@@ -89,11 +129,6 @@ bool turns_eviction_on(const node_call& c) {
 void config_set(node_call& c) {
   if (c.size() % 2 != 0)
     return c.reply.error(syntax_error);
-  if (sets_unused_password(c))
-    return c.reply.error(
-        "ERR CONFIG SET failed (possibly related to argument 'requirepass') - the user default has its "
-        "passwords from ACL SETUSER; replace them at all nodes with ACL SETUSER default resetpass "
-        ">PASSWORD");
   if (c.node.shards && has_word(c.arguments, kv::cluster_settings::block_entries_name))
     return c.reply.error("ERR CONFIG SET failed - a sharded cluster keeps the default stream-node-max-entries");
   if (c.node.shards && !has_feature(c.node.level, feature::shard_reports) && turns_events_on(c.arguments))
@@ -102,11 +137,13 @@ void config_set(node_call& c) {
   if (!has_feature(c.node.level, feature::eviction) && turns_eviction_on(c))
     return c.reply.error("ERR CONFIG SET failed (possibly related to argument 'maxmemory-policy') - eviction needs "
                          "feature level 3; upgrade every member, and run troupe upgrade finish");
-  const auto password = c.node.requirepass();
+  const auto password = new_password(c);
+  if (password && !changes_password(c, *password))
+    return;
   if (const auto wrong = c.node.settings.set(c.arguments.subspan(2)); !wrong.empty())
     return c.reply.error(wrong);
-  if (c.node.requirepass() != password && c.node.members.members.size() > 1)
-    c.actions.emplace_back(client_action::log_own_password{});
+  if (password && password->empty())
+    c.node.settings.drop_own_password();
   replicate_settings(c);
   log_ignored_settings(c);
   c.actions.emplace_back(client_action::apply_settings{});

@@ -106,7 +106,7 @@ void troupe_reads(node_call& c) {
 void troupe_help(node_call& c) {
   const auto lines = {"BACKUP BEGIN | READ NAME NUMBER | END NAME | CLUSTER",
                       "FINISH-UPGRADE",
-                      "JOIN ID SECRET",
+                      "JOIN ID SECRET [OPEN]",
                       ("MEMBER LIST | PEERS | ADD ID HOST:PORT [LEARNER] | REMOVE ID | PROMOTE ID | REPLACE ID "
                        "[HOST:PORT] [LEARNER] | MOVE ID HOST:PORT"),
                       "MERGE KEY PAYLOAD",

@@ -19,6 +19,9 @@ std::optional<report> refusal_of(node_state& node, const report_request& request
                   "no leader has confirmed the cluster's users to this node yet; until then it admits only the user "
                   "default, with the node's own password"};
 
+  if (node.joining.result() == join_check::verdict::refuses)
+    return report{report::forbidden, std::string{open_member_refusal}};
+
   const client_origin origin{request.is_loopback, request.has_certificate};
   const auto login = access.log_in(request.user, request.password, origin, password);
   const auto client = "addr=" + request.address + " via=http";
@@ -54,7 +57,8 @@ std::vector<report> make_reports(node_state& node, const node_status* status, bo
       && status->peer.commit <= status->peer.applied + most_unapplied;
   const auto metrics = [&] { return metrics_text({*status, node}); };
   const auto refusal = [&](const report_request& request) { return refusal_of(node, request); };
-  return make_reports({status, static_cast<bool>(node.shards), node.is_stopping, can_read || awaits_script,
+  const bool is_ready = (can_read || awaits_script) && !node.is_held_by_join();
+  return make_reports({status, static_cast<bool>(node.shards), node.is_stopping, is_ready,
                        node.statistics.total_calls(), metrics, refusal},
                       requests);
 }

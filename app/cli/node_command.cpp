@@ -7,6 +7,7 @@
 #include "actors/peer/handover_wait.hpp"
 #include "actors/running_node.hpp"
 #include "app/cli/members/joining.hpp"
+#include "app/cli/node/join_mark.hpp"
 #include "app/cli/node/node_log.hpp"
 #include "app/cli/node/pod.hpp"
 #include "app/cli/node/reloader.hpp"
@@ -377,7 +378,10 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
                                      stores.shards(),
                                      settings.gather};
   const auto on_end = [format = settings.logs_as](const node_end& end) { end_node(end, format); };
+  const join_mark mark{*files, settings};
+  const bool is_login_wanted = mark.is_set() && join_address_wants_login(settings, options.credentials);
   running_node node{system, *files, options, stores.root(), on_end};
+  mark.store();
   auto for_clients = gateway_options_of(settings, max_clients);
   for_clients.credentials = options.credentials;
   for_clients.links = node.acceptor();
@@ -386,6 +390,11 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   stored_limit limit{*files, options.data_directory, settings.max_memory};
   for_clients.stored_limit = limit.load();
   for_clients.store_limit = [limit](std::uint64_t bytes) mutable { return limit.store(bytes); };
+  if (mark.is_set()) {
+    for_clients.joining = resp::join_check{is_login_wanted};
+    for_clients.on_first_service = [mark] { mark.clear(); };
+    for_clients.end_node = [on_end](std::string_view why) { on_end({node_end::reason::failed, std::string{why}}); };
+  }
   for_clients.promised = stores.promised();
   auto opened = resp::spawn_gateway(system, node.peer(), for_clients);
   if (auto words = std::get_if<std::string>(&opened))

@@ -154,6 +154,13 @@ std::string status_table_text(const node_status& status) {
   return out.str();
 }
 
+std::string ignored_password_hint(const server_access& access, std::string_view error) {
+  if (!error.starts_with("WRONGPASS") || (!access.user.empty() && access.user != "default"))
+    return {};
+  return "troupe status: a new password in a node's settings has no effect once the user default has one for all "
+         "nodes; to make it count, log in with the present one, and run ACL SETUSER default resetpass >PASSWORD\n";
+}
+
 std::variant<node_status, no_status> status_in(const resp_reply& reply) {
   if (reply.is_lost())
     return no_status{false, reply.text};

@@ -67,6 +67,10 @@ struct no_status {
   [[nodiscard]] bool is_forbidden() const { return why.starts_with("NOPERM"); }
 };
 
+/// Returns a line for `troupe status` if `error` refuses the password of `default`, and otherwise an empty text.
+/// A node cannot name that conflict itself: it would confirm its own password to a client that has not logged in.
+[[nodiscard]] std::string ignored_password_hint(const server_access& access, std::string_view error);
+
 /// Reads the reply to `TROUPE STATUS`.
 [[nodiscard]] std::variant<node_status, no_status> status_in(const resp_reply& reply);
 

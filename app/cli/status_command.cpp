@@ -17,16 +17,17 @@ namespace troupe {
 namespace {
 
 /// Asks once, and prints `before` when the reply is there. So a watched screen is never left empty.
-exit_code print_status(tool_client& client, output_format output, std::string_view before = {}) {
+exit_code print_status(tool_client& client, const status_settings& settings, std::string_view before = {}) {
   const auto answer = client.choose();
   std::cout << before;
   if (auto none = std::get_if<no_status>(&answer)) {
     std::cout.flush();
-    std::cerr << "troupe status: " << to_string(client.address()) << ": " << server_error(none->why) << '\n';
+    std::cerr << "troupe status: " << to_string(client.address()) << ": " << server_error(none->why) << '\n'
+              << ignored_password_hint(settings.access, none->why);
     return exit_code_of(*none);
   }
   const auto& status = std::get<node_status>(answer);
-  if (output == output_format::json)
+  if (settings.output == output_format::json)
     std::cout << status.json << '\n';
   else
     std::cout << status_table_text(status) << cluster_table_text(status);
@@ -40,12 +41,12 @@ exit_code print_status(tool_client& client, output_format output, std::string_vi
 }
 
 /// Goes on while nodes are down or have no leader. An error such as a wrong password ends it.
-exit_code watch_status(tool_client& client, output_format output) {
+exit_code watch_status(tool_client& client, const status_settings& settings) {
   constexpr std::string_view clear_screen = "\033[H\033[2J";
-  const bool is_table = output == output_format::table;
+  const bool is_table = settings.output == output_format::table;
   const bool clears = is_table && ::isatty(STDOUT_FILENO) == 1;
   auto before = clears ? clear_screen : "";
-  while (print_status(client, output, before) != exit_code::failed && std::cout) {
+  while (print_status(client, settings, before) != exit_code::failed && std::cout) {
     if (is_table && !clears)
       before = "\n";
     std::this_thread::sleep_for(std::chrono::seconds{1});
@@ -60,7 +61,7 @@ exit_code run_status(const status_settings& settings) {
     return code;
   tool_client client{settings.at, settings.access, settings.timeout};
   client.allow_http();
-  return settings.watches ? watch_status(client, settings.output) : print_status(client, settings.output);
+  return settings.watches ? watch_status(client, settings) : print_status(client, settings);
 }
 
 } // namespace troupe

@@ -4,6 +4,8 @@
 #include "app/kv/cluster_settings.hpp"
 #include "app/node/client_reports.hpp"
 
+#include <utility>
+
 namespace troupe::resp {
 
 namespace {
@@ -42,21 +44,24 @@ private:
   instant asked_at_;
 };
 
-/// Waits for the node's own renewal of the users, but not beyond `until`.
-class renewal_wait final : public pending_command {
+/// Waits until the node meets a condition, but not beyond `until`.
+class node_wait final : public pending_command {
 public:
-  renewal_wait(instant now, instant until) : looks_at_{now + between_looks}, until_{until} {}
+  using condition = bool (*)(const node_state&);
+
+  node_wait(condition is_met, duration between_looks, instant now, instant until)
+      : is_met_{is_met}, between_looks_{between_looks}, looks_at_{now + between_looks}, until_{until} {}
 
   output step(const event& /*what*/, connection_state& connection) override {
-    looks_at_ = connection.node.now + between_looks;
-    return {.is_done = connection.node.access.is_confirmed() || connection.node.now >= until_};
+    looks_at_ = connection.node.now + between_looks_;
+    return {.is_done = is_met_(connection.node) || connection.node.now >= until_};
   }
 
   [[nodiscard]] std::optional<instant> wakes_at() const override { return looks_at_; }
 
 private:
-  static constexpr auto between_looks = std::chrono::milliseconds{2};
-
+  condition is_met_;
+  duration between_looks_;
   instant looks_at_;
   instant until_;
 };
@@ -87,9 +92,9 @@ bool wants_renewal(const connection_call& c) {
 /// insists only for what needs a leader anyway, so that stale reads, administration and shards go on without one.
 bool needs_renewal(const connection_call& c) {
   const auto& client = c.connection.client;
-  if (!wants_renewal(c) || (c.connection.node.shards && c.connection.node.access.table().version() == 0))
+  if (!wants_renewal(c) || (c.connection.node.shards && !c.connection.node.access.have_users_changed()))
     return false;
-  if (c.connection.node.access.table().version() > 0 || c.row.name == "exec")
+  if (c.connection.node.access.have_users_changed() || c.row.name == "exec")
     return true;
   return c.row.runs_in_store() && (c.row.is_write() || client.reads.what != read_policy::kind::stale);
 }
@@ -143,6 +148,23 @@ std::optional<dispatch_result> await_users(const connection_call& c) {
   return deny(
       c,
       refusal_text(why == refusal::busy || why == refusal::stopped ? why : refusal::no_leader, false, connection.node));
+}
+
+/// Returns nothing if the command may run although the node's `join_check` holds it back.
+std::optional<dispatch_result> await_join(const connection_call& c) {
+  const auto& node = c.connection.node;
+  if (node.joining.result() == join_check::verdict::refuses)
+    return deny(c, "DENIED " + std::string{open_member_refusal});
+  if ((c.row.has(harmless) && !c.row.has(pubsub)) || c.row.name == "multi" || c.row.name == "discard")
+    return std::nullopt;
+  if (!std::exchange(c.connection.prepared.has_awaited_join, true))
+    return dispatch_result::preparing(std::make_unique<node_wait>(
+        [](const node_state& of) { return of.joining.result() != join_check::verdict::undecided; },
+        std::chrono::milliseconds{20}, node.now, node.now + node.client_deadline));
+  c.note_refusal();
+  return deny(c,
+              "CLUSTERDOWN this new member does not know yet whether the others ask for a login; nothing was done, "
+              "try again in a moment");
 }
 
 std::string_view login_error(const node_state& node, const client_state& client) {
@@ -205,9 +227,14 @@ std::optional<dispatch_result> authorize(const connection_call& c) {
     return std::nullopt;
   if (!client.as.may)
     return deny(c, login_error(node, client));
+  if (node.is_held_by_join()) [[unlikely]]
+    if (auto result = await_join(c))
+      return result;
   if (wants_renewal(c) && !c.connection.prepared.has_asked_for_users) [[unlikely]]
     if (const auto until = node.access.end_of_grace(node.now); node.now < until)
-      return dispatch_result::preparing(std::make_unique<renewal_wait>(node.now, until));
+      return dispatch_result::preparing(
+          std::make_unique<node_wait>([](const node_state& of) { return of.access.is_confirmed(); },
+                                      std::chrono::milliseconds{2}, node.now, until));
   if (const auto denied = client.as.may->check(c.row, c.arguments))
     return log_and_deny(c, *denied);
   if (c.row.has(audited))

@@ -201,7 +201,7 @@ const commands::command* connection::find(std::string_view name) {
 /// Ends what was meant for this one command: its preparations, CLIENT REPLY SKIP and CLIENT CACHING.
 void connection::finish_command(command_words arguments) {
   auto& client = state_.client;
-  state_.prepared.has_asked_for_users = state_.prepared.has_fenced = false;
+  state_.prepared.has_asked_for_users = state_.prepared.has_awaited_join = state_.prepared.has_fenced = false;
   state_.prepared.level_refused.reset();
   state_.prepared.script_code.reset();
   state_.encoder.detach();
@@ -487,8 +487,8 @@ void connection::update_login() {
   const auto what = state_.node.access.follow(client.as, client.who.origin, state_.node.requirepass());
   if (what != change::none && !state_.multi.queued().empty())
     state_.multi.abort(); // Other rules allowed what is queued.
-  if (what == change::deleted && !client.is_closing)
-    close("its user was deleted", {});
+  if (what == change::ended && !client.is_closing)
+    close("its user was deleted, or named by CLIENT KILL", {});
   if (what != change::none && !client.is_closing && !may_keep_subscriptions(client)) {
     close("its user has lost a channel that it subscribed to", {});
     client.is_killed = true;

@@ -21,6 +21,7 @@ namespace troupe::resp {
 /// What preparations have done for the command that waits in the parser.
 struct prepared_state {
   bool has_asked_for_users = false;
+  bool has_awaited_join = false;              ///< It has waited for the node's `join_check`.
   bool has_fenced = false;                    ///< It has waited for the node's earlier changes of subscriptions.
   std::optional<refusal> users_refused;       ///< Why the leader did not answer that query.
   std::optional<level_outcome> level_refused; ///< Why the feature level did not rise.

@@ -81,7 +81,9 @@ bool awaits_promised_level(const connection_call& c) {
   if (std::max<feature_level>(node.level, 1) >= node.promised || c.connection.prepared.level_refused)
     return false;
   return c.row.name == "acl|setuser" || c.row.name == "troupe|shard"
-      || (c.row.name == "troupe|backup" && c.is(2, "done"));
+      || (c.row.name == "troupe|backup" && c.is(2, "done"))
+      || (c.row.name == "config|set" && has_word(c.arguments, "requirepass"))
+      || (c.row.name == "client|kill" && has_word(c.arguments, "user"));
 }
 
 dispatch_result run(connection_call& c) {
@@ -96,7 +98,7 @@ dispatch_result run(connection_call& c) {
     return require_level(c, feature::eviction);
   if (c.connection.multi.is_open() && !c.row.has(not_queued))
     return queue_command(c);
-  if (c.row.has(audited) && awaits_promised_level(c))
+  if (c.row.has(admin | audited) && awaits_promised_level(c))
     return require_level(c, c.connection.node.promised);
   if (const auto level = c.connection.node.level; level < highest_feature_level && level < c.row.level_for(c.arguments))
     return require_level_or_answer(c);

@@ -1,5 +1,6 @@
 // TROUPE MEMBER, JOIN, SHARD, TRANSFER and WAIT, and RedisRaft's RAFT.NODE and RAFT.CLUSTER.
 #include "actors/link/endpoint.hpp"
+#include "actors/tls/secrets.hpp"
 #include "app/connection/connection_call.hpp"
 #include "app/connection/node_execution.hpp"
 #include "app/health/shard_status.hpp"
@@ -124,8 +125,22 @@ dispatch_result troupe_member(connection_call& c) {
   return change_member(c, c.arguments.subspan(2));
 }
 
-/// The ticket's secret is the permission, so the row has `no_auth`.
+/// Returns whether a new member without any login would refuse to serve. This node's last report may be outdated.
+bool would_be_only_open_member(const node_state& node) {
+  auto all = node.logins;
+  auto& own = all[peer_id{node.home.node}];
+  own.state = node.access.state_of_default(node.requirepass());
+  return own.goes_by_own_settings() && is_open_beside_all({.state = login_state::no_password}, all);
+}
+
+/// The ticket's secret is the permission, so the row has `no_auth`. With OPEN, the new member would ask for no login.
 dispatch_result troupe_join(connection_call& c) {
+  if (c.size() > 5 || (c.size() == 5 && !c.is(4, "open")))
+    return c.error(syntax_error);
+  const auto* invited = c.connection.node.members.find(id_in(c[2]));
+  const bool has_ticket = invited != nullptr && tls::is_same_hash(invited->ticket_hash, tls::hash_of(c[3]));
+  if (c.size() == 5 && has_ticket && would_be_only_open_member(c.connection.node))
+    return c.error("NOAUTH " + std::string{open_member_refusal});
   return ask_peer(
       c, {{change_request::kind::check_ticket, id_in(c[2]), {}, false, tls::hash_of(c[3])}, std::string{c[3]}});
 }
@@ -271,7 +286,7 @@ constexpr commands::command member_rows[] = {
     {.name = "raft.node|add", .arity = 4, .flags = admin | audited | alone, .run = raft_node},
     {.name = "raft.node|help", .arity = 2, .flags = loading | stale | alone, .run = raft_help},
     {.name = "raft.node|remove", .arity = 3, .flags = admin | audited | alone, .run = raft_node},
-    {.name = "troupe|join", .arity = 4, .flags = loading | stale | no_auth | alone, .run = troupe_join},
+    {.name = "troupe|join", .arity = -4, .flags = loading | stale | no_auth | alone, .run = troupe_join},
     {.name = "troupe|member", .arity = -3, .flags = admin | audited | alone, .run = troupe_member},
     {.name = "troupe|transfer", .arity = -2, .flags = admin | audited | alone, .run = troupe_transfer},
     {.name = "troupe|wait", .arity = 2, .flags = loading | stale | alone, .run = troupe_wait},

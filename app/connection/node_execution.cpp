@@ -3,6 +3,7 @@
 #include "app/commands/limit_errors.hpp"
 #include "app/connection/level_commands.hpp"
 #include "app/connection/subscription_commands.hpp"
+#include "app/connection/user_commands.hpp"
 #include "app/node/reply_order.hpp"
 #include "app/store/change_reports.hpp"
 #include "messages/features.hpp"
@@ -34,23 +35,30 @@ public:
   }
 };
 
-/// Calls an unfinished handler again at each of the connection's turns, until it replies.
-class pending_walk final : public pending_command {
+/// Calls an unfinished handler again until it replies.
+class pending_handler final : public pending_command {
 public:
-  explicit pending_walk(const connection_call& c) : row_{c.row}, arguments_{c.arguments.begin(), c.arguments.end()} {}
+  explicit pending_handler(const connection_call& c) : row_{c.row}, arguments_{c.arguments.begin(), c.arguments.end()} {
+    wait_.begin(c.connection);
+  }
 
   output step(const event& what, connection_state& connection) override {
-    if (!std::holds_alternative<woken>(what))
+    if (!wait_.ends_with(what, connection))
       return {};
     const std::vector<std::string_view> arguments{arguments_.begin(), arguments_.end()};
     auto reply = run_node_handler(connection, row_, arguments, false);
-    connection.is_pending_sliced = connection.client.walk.has_value();
-    return {.is_done = !connection.is_pending_sliced, .reply = std::move(reply)};
+    if (!connection.client.has_unfinished_handler())
+      return {.is_done = true, .reply = std::move(reply)};
+    wait_.begin(connection);
+    return {};
   }
+
+  [[nodiscard]] std::optional<instant> wakes_at() const override { return wait_.wakes_at(); }
 
 private:
   const commands::command& row_;
   std::vector<std::string> arguments_;
+  handler_wait wait_;
 };
 
 /// Gives the reply to PING once a read is answered. If that is refused, the client learns that its cache may be stale.
@@ -101,6 +109,24 @@ dispatch_result ping_after_read(const connection_call& c) {
 
 } // namespace
 
+void handler_wait::begin(connection_state& connection) {
+  if (const auto& wanted = connection.client.user_change; wanted && !wanted->reply)
+    change_ = submit_wanted_user_change(connection);
+  else
+    connection.is_pending_sliced = true;
+}
+
+bool handler_wait::ends_with(const pending_command::event& what, connection_state& connection) {
+  if (!change_)
+    return std::holds_alternative<pending_command::woken>(what);
+  auto next = change_->step(what, connection);
+  if (!next.is_done)
+    return false;
+  connection.client.user_change->reply = std::move(next.reply);
+  change_.reset();
+  return true;
+}
+
 dispatch_result execute_at_node(connection_call& c) {
   if (awaits_invalidations(c)) [[unlikely]]
     return ping_after_read(c);
@@ -115,10 +141,9 @@ dispatch_result execute_at_node(connection_call& c) {
   if (c.row.has(needs_status) && !c.connection.status)
     return fetch_status(c.connection);
   auto reply = run_node_handler(c.connection, c.row, c.arguments, false);
-  if (c.connection.client.walk) [[unlikely]] {
+  if (c.connection.client.has_unfinished_handler()) [[unlikely]] {
     c.connection.requests.reserve(c);
-    c.connection.is_pending_sliced = true;
-    return dispatch_result::awaiting(std::make_unique<pending_walk>(c));
+    return dispatch_result::awaiting(std::make_unique<pending_handler>(c));
   }
   if (c.connection.client.subscribed.has_changes()) [[unlikely]] {
     c.connection.requests.reserve(c);

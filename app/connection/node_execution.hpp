@@ -4,9 +4,24 @@
 
 #include "app/connection/connection_call.hpp"
 
+#include <memory>
+#include <optional>
 #include <string>
 
 namespace troupe::resp {
+
+/// What an unfinished node handler waits for: the connection's next turn, or a change of the users.
+class handler_wait {
+public:
+  /// Call after a handler has left its command unfinished.
+  void begin(connection_state& connection);
+  /// Returns whether the handler is to be called again now.
+  [[nodiscard]] bool ends_with(const pending_command::event& what, connection_state& connection);
+  [[nodiscard]] std::optional<instant> wakes_at() const { return change_ ? change_->wakes_at() : std::nullopt; }
+
+private:
+  std::unique_ptr<pending_command> change_;
+};
 
 /// Runs a command whose row has a node handler, and replies.
 [[nodiscard]] dispatch_result execute_at_node(connection_call& c);

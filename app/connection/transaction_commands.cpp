@@ -33,13 +33,13 @@ public:
                                                                                               : std::nullopt} {}
 
   output step(const event& what, connection_state& connection) override {
-    if (const auto* answer = std::get_if<answered>(&what)) {
+    if (const auto* answer = std::get_if<answered>(&what); answer != nullptr && from_store_.empty()) {
       if (!answer->reply.starts_with('*') || answer->reply.starts_with("*-"))
         return finish(std::string{answer->reply}, connection);
       rest_ = from_store_ = answer->reply;
       copy(rest_.find("\r\n") + 2);
       connection.pending_bytes += from_store_.size();
-    } else if (!std::holds_alternative<woken>(what)) {
+    } else if (!wait_.ends_with(what, connection)) {
       return {};
     }
     const auto present_status = std::exchange(connection.status, status_ ? &*status_ : nullptr);
@@ -48,12 +48,15 @@ public:
            next_ < queued_.size() && slice.turn_time() < until && run(queued_[next_], connection);)
         ++next_;
     connection.status = present_status;
-    connection.is_pending_sliced = next_ < queued_.size();
-    if (connection.is_pending_sliced)
+    if (next_ < queued_.size()) {
+      wait_.begin(connection);
       return {};
+    }
     connection.client.skip_countdown = std::min(connection.client.skip_countdown, 1U);
     return finish(std::move(whole_.append(rest_)), connection);
   }
+
+  [[nodiscard]] std::optional<instant> wakes_at() const override { return wait_.wakes_at(); }
 
 private:
   void copy(std::size_t bytes) {
@@ -61,9 +64,9 @@ private:
     rest_.remove_prefix(bytes);
   }
 
-  /// Returns false if the command is unfinished: see `client_state::walk`.
+  /// Returns false if the command is unfinished.
   bool run(const queued_node_command& queued, connection_state& connection) {
-    if (!connection.client.walk) {
+    if (!connection.client.has_unfinished_handler()) {
       for (; position_ < queued.position; ++position_)
         copy(first_reply_bytes(rest_));
       rest_.remove_prefix(first_reply_bytes(rest_)); // The placeholder.
@@ -72,7 +75,7 @@ private:
     const auto arguments = words_of(queued);
     const auto room = kv::max_answer_bytes - std::min(kv::max_answer_bytes, whole_.size() + rest_.size());
     const auto own = run_node_handler(connection, *queued.row, arguments, true, room, has_writes_);
-    if (connection.client.walk)
+    if (connection.client.has_unfinished_handler())
       return false;
     whole_ += own.empty() ? reply::ok : own; // CLIENT REPLY OFF has no reply, and an array has no place for that.
     connection.pending_bytes += own.size();
@@ -95,6 +98,7 @@ private:
   std::uint64_t sequence_;
   bool has_writes_;
   std::optional<node_status> status_; ///< As it was at EXEC, if a command needs it.
+  handler_wait wait_;
   std::string from_store_;
   std::string_view rest_; ///< Of `from_store_`.
   std::string whole_;

@@ -1,5 +1,7 @@
-// ACL SETUSER and ACL DELUSER, which go through the log.
-#include "app/connection/connection_call.hpp"
+// ACL SETUSER and ACL DELUSER, and the changes of users that node handlers want.
+#include "app/connection/user_commands.hpp"
+
+#include "app/connection/refusals.hpp"
 #include "app/users/confirmations.hpp"
 #include "app/users/newer_rules.hpp"
 #include "messages/features.hpp"
@@ -11,20 +13,11 @@ namespace troupe::resp {
 
 namespace {
 
-/// Returns the ids of the other members that have a disk.
-std::vector<std::uint64_t> other_nodes(const node_state& node) {
-  std::vector<std::uint64_t> ids;
-  for (const auto& [id, member] : node.members.members)
-    if (id.value() != node.home.node && !member.is_invited())
-      ids.push_back(id.value());
-  return ids;
-}
-
 /// The answer brings the new users along, so they count at this node at once. If rights may be gone, the reply then
 /// waits until all other nodes have confirmed the change, or until their leases have ended.
 class pending_user_change final : public pending_command {
 public:
-  /// `user` is the one that ACL SETUSER names; empty for ACL DELUSER.
+  /// `user` is the one that ACL SETUSER names; empty for other commands.
   explicit pending_user_change(std::string user) : user_{std::move(user)} {}
 
   output step(const event& what, connection_state& connection) override {
@@ -50,7 +43,12 @@ private:
     const auto changed = users::read_answer(answer.reply);
     connection.node.access.update(changed.table, false);
     reply_ = changed.reply;
-    if (!changed.table || !may_take_rights(*changed.table) || other_nodes(connection.node).empty())
+    if (const auto& wanted = connection.client.user_change) {
+      wanted->table = changed.table;
+      if (answer.refused) // The connection words the refusal of a preparation as that of a read.
+        reply_ = error_reply(refusal_text(*answer.refused, true, connection.node));
+    }
+    if (!changed.table || !may_take_rights(*changed.table) || connection.node.other_nodes().empty())
       return {.is_done = true, .reply = reply_};
     version_ = changed.table->version();
     leases_end_ = connection.node.now + access_control::lease;
@@ -66,7 +64,7 @@ private:
 
   void ask(connection_state& connection) {
     asks_at_.reset();
-    const auto query = users::confirming_query(version_, connection.node.home.node, other_nodes(connection.node));
+    const auto query = users::confirming_query(version_, connection.node.home.node, connection.node.other_nodes());
     connection.requests.submit_preparation(operation::query, query.size(), [&](std::string& out) { out += query; });
   }
 
@@ -117,5 +115,12 @@ constexpr commands::command user_rows[] = {
 } // namespace
 
 const command_group user_commands{"server", user_rows};
+
+std::unique_ptr<pending_command> submit_wanted_user_change(connection_state& connection) {
+  const auto& entry = connection.client.user_change->entry;
+  connection.requests.aim_at(root_store); // A transaction may have run at a shard.
+  connection.requests.submit_preparation(operation::command, entry.size(), [&](std::string& out) { out += entry; });
+  return std::make_unique<pending_user_change>(std::string{});
+}
 
 } // namespace troupe::resp

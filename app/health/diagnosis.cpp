@@ -3,6 +3,7 @@
 #include "actors/members/change.hpp"
 #include "actors/members/remedies.hpp"
 #include "app/health/group_health.hpp"
+#include "app/health/login_problems.hpp"
 #include "app/health/service_problems.hpp"
 #include "messages/disk_space.hpp"
 #include "messages/features.hpp"
@@ -80,6 +81,7 @@ diagnosis::diagnosis(const peer_state& peer, const health_records& records, cons
     check_log(each);
   }
   std::ranges::move(service_problems(members_), std::back_inserter(problems_));
+  std::ranges::move(login_problems(members_), std::back_inserter(problems_));
   check_clocks(peer.level);
 }
 

@@ -40,6 +40,7 @@ void health_monitor::note(const service_state& service) {
   own_.is_at_client_limit = service.is_at_client_limit;
   own_.certificate_ends_at = service.certificate_ends_at;
   own_.skipped_scripts = service.skipped_scripts;
+  own_.login = service.login;
   holds_.note(service);
 }
 

@@ -54,6 +54,8 @@ void visit_members(Visitor& visit, Part& of) {
     all(of.id, of.match, of.is_connected, of.behind_for);
   else if constexpr (std::is_same_v<plain, lasting_hold>)
     all(of.cause, of.subject, of.lasted);
+  else if constexpr (std::is_same_v<plain, login_report>)
+    all(of.state, of.needs_certificate, of.has_changed_users);
   else
     all(of.first, of.second);
 }
@@ -89,6 +91,7 @@ void visit_causes(auto& visit, auto& of) {
 struct report_writer {
   void operator()(disk_fault value) { out.put(static_cast<std::uint8_t>(value)); }
   void operator()(hold_cause value) { out.put(static_cast<std::uint8_t>(value)); }
+  void operator()(login_state value) { out.put(static_cast<std::uint8_t>(value)); }
   void operator()(bool value) { out.flag(value); }
   void operator()(std::uint64_t value) { out.put(value); }
   void operator()(std::int64_t value) { out.put(static_cast<std::uint64_t>(value)); }
@@ -117,6 +120,7 @@ struct report_writer {
 struct report_reader {
   void operator()(disk_fault& value) { value = disk_fault{in.take<std::uint8_t>()}; }
   void operator()(hold_cause& value) { value = hold_cause{in.take<std::uint8_t>()}; }
+  void operator()(login_state& value) { value = login_state{in.take<std::uint8_t>()}; }
   void operator()(bool& value) { value = in.flag(); }
   void operator()(std::uint64_t& value) { value = in.take<std::uint64_t>(); }
   void operator()(std::int64_t& value) {
@@ -219,6 +223,7 @@ std::string encode(const health_report& report) {
   visit_causes(write, report);
   write(report.skipped_scripts);
   write(report.rolled_back);
+  write(report.login);
   return bytes;
 }
 
@@ -238,6 +243,10 @@ std::optional<health_report> decode_health_report(std::string_view bytes) {
     read(report.skipped_scripts);
     read(report.rolled_back);
   }
+  if (read.in.complete())
+    report.login.state = login_state::unreported;
+  else
+    read(report.login);
   return read.in.sound() ? std::optional{std::move(report)} : std::nullopt;
 }
 

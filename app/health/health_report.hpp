@@ -4,6 +4,7 @@
 
 #include "actors/link/traffic.hpp"
 #include "app/health/hold.hpp"
+#include "app/health/login_report.hpp"
 #include "app/health/memory_report.hpp"
 #include "troupe/client_messages.hpp"
 
@@ -90,6 +91,8 @@ struct health_report {
   // Release 0.6 ends here.
   std::uint64_t skipped_scripts = 0; ///< See `service_state`.
   std::vector<peer_id> rolled_back;  ///< In any group that it leads.
+  // Release 0.8 ends here.
+  login_report login;
 
   /// Replaces all that the peer knows. The rest stays.
   void update(const peer_state& peer);

@@ -4,6 +4,7 @@
 
 #include "actors/shards/map/shard_view.hpp"
 #include "app/health/hold.hpp"
+#include "app/health/login_report.hpp"
 
 #include <chrono>
 #include <cstdint>
@@ -25,6 +26,7 @@ struct service_state {
   duration client_deadline = {};
   std::optional<std::int64_t> certificate_ends_at = {};    ///< In seconds since 1970. Nothing until that is near.
   std::shared_ptr<const sharding::shard_view> shards = {}; ///< Null unless the node is sharded.
+  login_report login = {};
 };
 
 class hold_watch {

@@ -84,6 +84,7 @@ std::optional<opcode> command_reader::code() {
   case opcode::memory:
   case opcode::set_user:
   case opcode::delete_users:
+  case opcode::end_logins:
   case opcode::piece:
   case opcode::uploaded_call:
   case opcode::once:

@@ -42,6 +42,7 @@ enum class opcode : std::uint8_t {
   want_room = 23,     ///< asks for eviction before a large write: see app/store/room_request.hpp.
   reports = 24,       ///< what a shard is to report of its changes: see app/store/change_reports.hpp.
   subscriptions = 25, ///< a node's changes of subscriptions and settings: see app/kv/channel_table.hpp.
+  end_logins = 26,    ///< CLIENT KILL USER: see app/users/user_table.hpp.
   get = 32,    ///< key, and perhaps the time of the node that asks, as `call_header::asked_at` (8 bytes, big-endian).
   exists = 33, ///< one or more keys, each counted as often as it is named.
   strlen = 34, ///< key.

@@ -48,6 +48,18 @@ std::optional<users::user> access_control::find(std::string_view name, std::stri
   return found;
 }
 
+login_state access_control::state_of_default(std::string_view requirepass) const {
+  if (!knows_users_)
+    return login_state::undecided;
+  const auto who = find(users::default_user, {}).value_or(users::user{});
+  if (who.is_on && who.needs_no_password)
+    return requirepass.empty() ? login_state::no_password : login_state::own_password;
+  const bool has_others = who.is_on && !who.password_hashes.empty();
+  return has_others && !requirepass.empty() && !who.has_password(users::hash_of(requirepass))
+      ? login_state::ignored_password
+      : login_state::cluster_rules;
+}
+
 bool access_control::is_protected_from(const users::user& who, const client_origin& from) const {
   return is_protected_ && who.is_on && who.needs_no_password && !from.is_loopback && !from.has_certificate;
 }
@@ -62,8 +74,7 @@ std::optional<login> access_control::admit(std::string_view name, const std::str
   const auto who = find(name, requirepass);
   if (!who || !who->is_on || is_protected_from(*who, from))
     return std::nullopt;
-  const auto fits = [&](const std::string& each) { return users::is_same_hash(each, hash); };
-  if (!who->needs_no_password && std::none_of(who->password_hashes.begin(), who->password_hashes.end(), fits))
+  if (!who->needs_no_password && !who->has_password(hash))
     return std::nullopt;
   login made{std::string{name}};
   made.may = permissions_of(made.user);
@@ -87,15 +98,19 @@ access_control::change access_control::follow(login& one, const client_origin& f
   if (std::exchange(one.generation, generation_) == generation_ || !one.may)
     return change::none;
   // If no user was ever changed, the provisional login was already checked against the right users.
-  if (const auto hash = std::exchange(one.provisional, std::nullopt); hash && one.renewals == renewals_before_change_
-      && table_->version() > 0 && !admit(one.user, *hash, from, requirepass)) {
-    one.may = nullptr;
-    return change::logged_out;
+  if (const auto hash = std::exchange(one.provisional, std::nullopt);
+      hash && one.renewals == renewals_before_change_ && table_->version() > 0) {
+    const auto again = admit(one.user, *hash, from, requirepass);
+    if (!again) {
+      one.may = nullptr;
+      return change::logged_out;
+    }
+    one.made_at = again->made_at; // The CLIENT KILL USER that this node has missed may be older than the login.
   }
   const auto found = table_->all().find(one.user);
-  const bool is_there = found != table_->all().end() && found->second.made_at == one.made_at;
+  const bool is_there = found != table_->all().end() && (one.is_spared || found->second.made_at == one.made_at);
   const auto before = std::exchange(one.may, is_there ? permissions_of(one.user) : nullptr);
-  return !one.may ? change::deleted : one.may->rules() == before->rules() ? change::none : change::permissions;
+  return !one.may ? change::ended : one.may->rules() == before->rules() ? change::none : change::permissions;
 }
 
 } // namespace troupe::resp

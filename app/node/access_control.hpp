@@ -2,6 +2,7 @@
 /// Decides who may log in at this node, by the cluster's users, the node's `requirepass`, and protected mode.
 #pragma once
 
+#include "app/health/login_report.hpp"
 #include "app/node/permissions.hpp"
 #include "app/users/user_table.hpp"
 #include "troupe/types.hpp"
@@ -34,12 +35,13 @@ struct login {
   std::string user{users::default_user};
   std::shared_ptr<const permissions> may = {}; ///< Null: the client has not logged in.
   std::uint64_t generation = 0;                ///< The generation of users that `may` was built from.
-  /// The user's `made_at`. Reveals a deletion even if the node skipped that version.
+  /// The user's `made_at`. Reveals a deletion or a CLIENT KILL USER even if the node skipped that version.
   std::uint64_t made_at = 0;
   /// Set if the login came while the users were not confirmed: the password's hash (empty: no password). The login is
   /// checked again if they turn out to have changed.
   std::optional<std::string> provisional = {};
   std::uint64_t renewals = 0; ///< The node's, at the login. One more confirms a provisional login.
+  bool is_spared = false;     ///< The connection's own CLIENT KILL USER is under way, so `made_at` does not count.
 };
 
 /// Each node has its own `requirepass`. It is the password of `default` while that user has `nopass` in the cluster.
@@ -76,6 +78,10 @@ public:
   [[nodiscard]] instant renewal_due_at() const { return expires_at_ - lease + between_renewals; }
 
   [[nodiscard]] bool knows_users() const { return knows_users_; }
+  /// Call if another member has seen a change of the users, which this node may have missed.
+  void note_change_elsewhere() { is_changed_elsewhere_ = true; }
+  /// Returns whether the cluster's users are known to have changed, ever.
+  [[nodiscard]] bool have_users_changed() const { return table_->version() > 0 || is_changed_elsewhere_; }
   /// Returns the newest user table that the node has seen, confirmed or not.
   [[nodiscard]] const users::user_table& table() const { return *table_; }
   /// Returns a number that rises whenever logins must be updated with `follow`.
@@ -84,6 +90,9 @@ public:
   /// Returns the user with this node's `requirepass` applied.
   [[nodiscard]] std::optional<users::user> find(std::string_view name, std::string_view requirepass) const;
 
+  /// Returns which password `default` needs at this node.
+  [[nodiscard]] login_state state_of_default(std::string_view requirepass) const;
+
   /// Returns the login, or nothing if it is refused. Without a `password`, as for a new connection, only a `nopass`
   /// user can log in.
   [[nodiscard]] std::optional<login> log_in(std::string_view name, std::optional<std::string_view> password,
@@ -91,7 +100,7 @@ public:
   /// Returns whether protected mode keeps this user out.
   [[nodiscard]] bool is_protected_from(const users::user& who, const client_origin& from) const;
 
-  enum class change { none, permissions, logged_out, deleted };
+  enum class change { none, permissions, logged_out, ended };
   /// Updates a login to the current users. As in Redis, `off` and new passwords only affect later logins.
   [[nodiscard]] change follow(login& one, const client_origin& from, std::string_view requirepass);
 
@@ -112,6 +121,7 @@ private:
   bool is_renewal_due_ = false;
   bool knows_users_ = true;
   bool is_protected_ = true;
+  bool is_changed_elsewhere_ = false;
 };
 
 inline constexpr std::string_view protected_mode_error =

@@ -67,7 +67,6 @@ struct log_ignored {
   std::string option;
 };
 struct log_failed_login {};
-struct log_own_password {}; ///< CONFIG SET has changed `requirepass`, and the other members keep theirs.
 struct audit {
   std::string user;
   std::string subcommand; ///< Refusals are throttled by it.
@@ -88,7 +87,7 @@ using client_actions =
                              client_action::hand_over, client_action::apply_settings, client_action::apply_pause,
                              client_action::kill, client_action::unblock, client_action::push,
                              client_action::feed_monitors, client_action::log_message, client_action::log_ignored,
-                             client_action::log_failed_login, client_action::audit, client_action::log_own_password,
-                             client_action::change_shards, client_action::kill_script, client_action::await_reports>>;
+                             client_action::log_failed_login, client_action::audit, client_action::change_shards,
+                             client_action::kill_script, client_action::await_reports>>;
 
 } // namespace troupe::resp

@@ -40,6 +40,11 @@ bool client_filter::fits(const client_traits& one) const {
       && (!user || *user == one.user) && one.id != spared && one.since <= connected_by;
 }
 
+bool client_filter::is_whole_user() const {
+  return user && ids.empty() && address.empty() && local_address.empty() && type == client_type::any
+      && connected_by == instant::max();
+}
+
 filter_words read_kill_filter(words given, std::uint64_t asker, instant now) {
   auto found = filter_words{};
   auto& filter = found.filter;

@@ -36,6 +36,8 @@ struct client_filter {
   instant connected_by = instant::max();
 
   [[nodiscard]] bool fits(const client_traits& one) const;
+  /// Returns whether it selects all clients of one user, except perhaps `spared`.
+  [[nodiscard]] bool is_whole_user() const;
 };
 
 /// A parsed filter, or the error for invalid arguments.

@@ -66,6 +66,13 @@ struct client_walk {
   std::string lines = {}; ///< Of CLIENT LIST.
 };
 
+/// A change of the users that a node handler waits for.
+struct wanted_user_change {
+  std::string entry;
+  std::optional<std::string> reply = {}; ///< The entry's, once it holds at all nodes. Or an error.
+  users::shared_table table = {};        ///< The users right after the entry. Null if it was refused.
+};
+
 struct client_state : client_options {
   explicit client_state(client_identity identity) : who{std::move(identity)}, last_active{who.since} {}
 
@@ -75,6 +82,8 @@ struct client_state : client_options {
   [[nodiscard]] std::int64_t redirect() const {
     return caching ? static_cast<std::int64_t>(caching->mode().redirect) : -1;
   }
+  /// Returns whether a node handler is unfinished. It has not replied, and is called again with the same arguments.
+  [[nodiscard]] bool has_unfinished_handler() const { return walk || user_change; }
   [[nodiscard]] bool fits(const client_filter& filter) const {
     const auto type = subscribed.empty() ? client_type::normal : client_type::pubsub;
     return !is_killed && filter.fits({who.id, who.address, who.local_address, type, as.user, who.since});
@@ -85,8 +94,8 @@ struct client_state : client_options {
   const commands::command* last_command = nullptr; ///< Null before the first one.
   client_usage usage;
   subscriptions subscribed;
-  /// Set while a node handler is unfinished. It has not replied, and is called again with the same arguments.
   std::optional<client_walk> walk;
+  std::unique_ptr<wanted_user_change> user_change;
   bool is_closing = false; ///< No further command runs. The connection ends behind the open replies.
   bool is_killed = false;  ///< CLIENT KILL or a channel rule has hit the client. Its connection is about to be closed.
 };

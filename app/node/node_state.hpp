@@ -9,6 +9,7 @@
 #include "app/node/client_state.hpp"
 #include "app/node/command_statistics.hpp"
 #include "app/node/denial_log.hpp"
+#include "app/node/join_check.hpp"
 #include "app/node/latency_events.hpp"
 #include "app/node/long_scripts.hpp"
 #include "app/node/memory_guard.hpp"
@@ -35,6 +36,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 namespace troupe::resp {
 
@@ -66,7 +68,22 @@ struct node_state {
   /// Returns the node's clock in milliseconds since 1970.
   [[nodiscard]] std::int64_t unix_time() const { return unix_microseconds / 1000; }
   [[nodiscard]] std::size_t voters() const { return members.ids().incoming.size(); }
-  [[nodiscard]] const std::string& requirepass() const { return settings.now().password; }
+  /// Returns the node's own password; empty if it has none.
+  [[nodiscard]] const std::string& requirepass() const { return settings.flags().password; }
+  /// Returns the ids of the other members that have a disk.
+  [[nodiscard]] std::vector<std::uint64_t> other_nodes() const {
+    std::vector<std::uint64_t> ids;
+    for (const auto& [id, member] : members.members)
+      if (id.value() != home.node && !member.is_invited())
+        ids.push_back(id.value());
+    return ids;
+  }
+  /// Returns whether the node is a new member without a password, and may not serve clients, or not yet.
+  [[nodiscard]] bool is_held_by_join() const {
+    return joining.result() == join_check::verdict::refuses
+        || (joining.result() == join_check::verdict::undecided
+            && access.find(users::default_user, requirepass())->needs_no_password);
+  }
   /// Returns whether the node counts as full: by its own memory if it is sharded, and otherwise by the log's mark.
   [[nodiscard]] bool is_memory_full() const { return shards ? shards->is_memory_full : is_marked_full; }
   /// Returns `maxmemory`, or else the backstop; 0 if there is neither.
@@ -119,6 +136,8 @@ struct node_state {
   const commands::command_table& table;
   server_settings settings;
   access_control access{table};
+  join_check joining;
+  member_logins logins; ///< This node's included.
 
   // The server reads both clocks once for each of its steps.
   instant now;

@@ -99,6 +99,9 @@ public:
   /// Executes CONFIG SET: applies all pairs of names and values, or none. Returns the error, or an empty string.
   [[nodiscard]] std::string set(std::span<const std::string_view> names_and_values);
 
+  /// Drops the password that the node was started with.
+  void drop_own_password() { flags_.password.clear(); }
+
   /// Takes the values that the cluster has.
   void show(const kv::cluster_settings& replicated);
   /// Takes the leader's flag, which is the policy in force until CONFIG SET has chosen one.

@@ -28,12 +28,6 @@ void client_log::failed_login(const client_identity& who) {
         action::log{action::log::warn, "event=login_failed addr=" + who.address + " times=" + std::to_string(times)});
 }
 
-void client_log::own_password() {
-  out_.add(action::log{action::log::warn,
-                       "event=password_of_one_node why=\"CONFIG SET requirepass holds only at this node, until it "
-                       "restarts\" remedy=\"for all nodes, run ACL SETUSER default resetpass >PASSWORD\""});
-}
-
 void client_log::ignored(const std::string& option) {
   if (ignored_.insert(option).second)
     out_.add(action::log{action::log::warn,

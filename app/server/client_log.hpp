@@ -21,7 +21,6 @@ public:
 
   void audit(const client_identity& who, const client_action::audit& entry);
   void failed_login(const client_identity& who);
-  void own_password();
   /// Logs each option once. `option` must not be a client's own text.
   void ignored(const std::string& option);
   void skipped_scripts(std::uint64_t count);

@@ -167,7 +167,6 @@ private:
   void execute(const client_action::log_message& order, const client_identity& by);
   void execute(client_action::log_failed_login, const client_identity& by);
   void execute(const client_action::log_ignored& order, const client_identity&) { log_.ignored(order.option); }
-  void execute(client_action::log_own_password, const client_identity&) { log_.own_password(); }
   void execute(const client_action::audit& entry, const client_identity& by);
 
   void execute_all(const client_actions& actions, const client_identity& by);

@@ -48,7 +48,7 @@ struct largest_copy_grant {
 
 /// Returns whether release 0.1 cannot read entries with this code.
 bool is_new_form(opcode code) {
-  return code == opcode::ask || (code >= opcode::call && code <= opcode::subscriptions);
+  return code == opcode::ask || (code >= opcode::call && code <= opcode::end_logins);
 }
 
 } // namespace
@@ -549,6 +549,9 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
     return true;
   case opcode::set_user:
   case opcode::delete_users: return users::carry_out(state_.users, code, arguments.rest(), out);
+  case opcode::end_logins:
+    return has_feature(all_.context().level, feature::user_kills)
+        && users::carry_out(state_.users, code, arguments.rest(), out);
   case opcode::tick:
     if (!arguments.ended())
       return false;

@@ -239,6 +239,10 @@ std::string user::apply(std::span<const std::string> rules) {
   return apply_all(*this, rules, nullptr);
 }
 
+bool user::has_password(const std::string& hash) const {
+  return std::ranges::any_of(password_hashes, [&](const std::string& each) { return is_same_hash(each, hash); });
+}
+
 std::vector<std::string> user::flags() const {
   std::vector<std::string> all{is_on ? "on" : "off"};
   if (needs_no_password)

@@ -47,6 +47,8 @@ struct user {
   /// come as hashes: see `with_hashed_passwords`.
   [[nodiscard]] std::string apply(std::span<const std::string> rules);
 
+  /// Returns whether `hash` is that of one of its passwords.
+  [[nodiscard]] bool has_password(const std::string& hash) const;
   [[nodiscard]] std::vector<std::string> flags() const;
   /// The rules that make it of a new user, as ACL LIST shows them. A selector is one rule.
   [[nodiscard]] std::vector<std::string> rules() const;

@@ -5,6 +5,7 @@
 #include "app/protocol/reply.hpp"
 
 #include <algorithm>
+#include <utility>
 
 namespace troupe::users {
 
@@ -70,6 +71,15 @@ void delete_users(shared_table& table, const word_list& names, std::string& out)
   reply::append_integer(out, static_cast<std::int64_t>(deleted));
 }
 
+void end_logins(shared_table& table, const std::string& name, std::string& out) {
+  auto all = table->all();
+  const auto found = all.find(name);
+  if (found == all.end())
+    return reply::append_error(out, "ERR No such user");
+  reply::append_integer(out, static_cast<std::int64_t>(std::exchange(found->second.made_at, table->version() + 1)));
+  table = std::make_shared<const user_table>(table->version() + 1, std::move(all));
+}
+
 } // namespace
 
 user_table::user_table(std::uint64_t version, rules_by_name users) : version_{version}, users_{std::move(users)} {
@@ -115,6 +125,10 @@ std::string delete_users_entry(std::span<const std::string_view> names) {
   return static_cast<char>(kv::opcode::delete_users) + encode_all(names);
 }
 
+std::string end_logins_entry(std::string_view name) {
+  return static_cast<char>(kv::opcode::end_logins) + encode_all(std::span{&name, 1});
+}
+
 std::string users_query(std::uint64_t known_version) {
   return static_cast<char>(kv::opcode::users) + encode_all(word_list{encode_version(known_version)});
 }
@@ -126,6 +140,8 @@ bool carry_out(shared_table& table, kv::opcode code, std::string_view arguments,
   std::string for_client;
   if (code == kv::opcode::delete_users)
     delete_users(table, words, for_client);
+  else if (code == kv::opcode::end_logins)
+    end_logins(table, words.front(), for_client);
   else if (const auto wrong = code == kv::opcode::set_user ? set_user(table, words) : ""; !wrong.empty())
     reply::append_error(for_client, wrong);
   else

@@ -5,6 +5,7 @@
 ///
 ///     table     version (8 bytes, big-endian) | { name | made_at (likewise) | { rule } as one argument }, by name
 ///     entry     opcode::set_user | name | { rule }      or      opcode::delete_users | { name }
+///               or      opcode::end_logins | name
 ///     query     opcode::users | the version that the node has
 ///     answer    "?users" | the reply for the client | the table, unless the node has it
 #pragma once
@@ -29,8 +30,9 @@ using shared_table = std::shared_ptr<const user_table>;
 class user_table {
 public:
   struct row {
-    std::uint64_t made_at = 0; ///< The version that made the user. It tells a deleted user from a new one of that name.
-    std::string rules = {};    ///< Encoded.
+    /// The version that made the user, or last ended its logins. A login lasts only while this stays the same.
+    std::uint64_t made_at = 0;
+    std::string rules = {}; ///< Encoded.
   };
   using rules_by_name = std::map<std::string, row, std::less<>>;
 
@@ -57,6 +59,8 @@ private:
 
 [[nodiscard]] std::string set_user_entry(std::string_view name, std::span<const std::string> rules);
 [[nodiscard]] std::string delete_users_entry(std::span<const std::string_view> names);
+/// The entry renews the user's `made_at`. Its reply is the former one, as an integer.
+[[nodiscard]] std::string end_logins_entry(std::string_view name);
 [[nodiscard]] std::string users_query(std::uint64_t known_version);
 
 /// Carries one of these out, and appends the answer. False, and nothing done, if it makes no sense.

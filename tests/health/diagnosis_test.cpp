@@ -243,10 +243,13 @@ TEST_CASE("A report survives the wire without its control characters, and a cut 
   REQUIRE(read);
   report.release = "0.3?[2J";
   CHECK(encode(*read) == encode(report));
+  const auto end_of_0_8 = bytes.size() - bytes_of_0_9;
+  CHECK(resp::decode_health_report(bytes.substr(0, end_of_0_8)).value().login.state == resp::login_state::unreported);
   const auto end_of_0_5 = bytes.size() - cause_bytes(1);
   for (std::size_t size = 0; size < bytes.size(); ++size)
     CHECK(resp::decode_health_report(bytes.substr(0, size)).has_value()
-          == (size == bytes.size() - bytes_of_0_7 || size == end_of_0_5 || size == end_of_0_5 - appended_bytes));
+          == (size == end_of_0_8 || size == end_of_0_8 - bytes_of_0_7 || size == end_of_0_5
+              || size == end_of_0_5 - appended_bytes));
 }
 
 TEST_CASE("A wait ends when all have applied what any log held, by reports from after its start") {

@@ -26,9 +26,12 @@ inline constexpr std::size_t appended_bytes = 108;
 /// The bytes that release 0.7 appends to the report of a healthy node.
 inline constexpr std::size_t bytes_of_0_7 = 10;
 
-/// Returns the bytes that releases 0.6 and 0.7 append to the report of a healthy node.
+/// The bytes that release 0.9 appends.
+inline constexpr std::size_t bytes_of_0_9 = 3;
+
+/// Returns the bytes that releases from 0.6 on append to the report of a healthy node.
 constexpr std::size_t cause_bytes(std::size_t links) {
-  return 15 + 10 * links + bytes_of_0_7;
+  return 15 + 10 * links + bytes_of_0_7 + bytes_of_0_9;
 }
 
 struct virtual_node {

@@ -1,4 +1,4 @@
-foreach(file limits_test.py ports_test.py shards_test.py)
+foreach(file limits_test.py logins_test.py ports_test.py shards_test.py)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
   file(STRINGS ${file} classes REGEX "^class [A-Za-z]+\\(Case\\):")
   list(TRANSFORM classes REPLACE "^class ([A-Za-z]+).*" "\\1")

@@ -139,15 +139,6 @@ TEST_CASE("advice: a move to the client port is refused, and a node that restart
   }
 }
 
-TEST_CASE("advice: CONFIG SET requirepass warns in the log if the cluster has other members") {
-  growing_cluster all{1, {"--segment-size", "1MiB"}};
-  all.join(2, 1);
-  auto client = resp_client::connect(all.node(1).client, fault_patience);
-  REQUIRE(client.call({"CONFIG", "SET", "requirepass", "secret-word"}, fault_patience).is_ok());
-  CHECK(comes_true([&] { return has(contents(all.node(1).log), "event=password_of_one_node"); }));
-  CHECK_FALSE(has(contents(all.node(1).log), "secret-word"));
-}
-
 TEST_CASE("advice: at a terminal, member replace asks before it ends a healthy voter, and not about a stopped one") {
   growing_cluster all{3, {"--segment-size", "1MiB"}};
   all.await_all(1);

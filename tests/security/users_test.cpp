@@ -44,7 +44,7 @@ struct gateway_with_users : resp::fake_gateway {
   }
 
   void apply_elsewhere(const std::string& entry) {
-    const command one{log_index{store.last_index() + 1}, term_number{1}, 0, 0, entry};
+    const command one{log_index{store.last_index() + 1}, term_number{1}, 0, 0, entry, highest_feature_level};
     answer_list answers;
     REQUIRE(store.apply({&one, 1}, answers) == 1);
   }
@@ -200,6 +200,35 @@ TEST_CASE("users: a node that starts without a password lets nobody at the data 
     node.set_elsewhere("default", {">secret"});
     check_says(node.ask(client, "SET k 1"), "-NOAUTH");
     CHECK(node.store.size() == 0);
+  }
+}
+
+TEST_CASE("users: a node that has missed the first change serves no shard once another member reports one") {
+  const resp::sharded_mode mode;
+  gateway_with_users node;
+  for (const std::uint64_t id : {1, 2})
+    node.core.node().members.members[peer_id{id}].votes = true;
+  const auto client = node.client_comes();
+  node.core.node().access.note_change_elsewhere();
+  for (const auto* line : {"GET k", "SET k 1", "CONFIG SET timeout 1"})
+    check_says(node.ask_without_leader(client, line), "-CLUSTERDOWN");
+  CHECK(node.ask(client, "SET k 1") == ok);
+}
+
+TEST_CASE("users: the caller of CLIENT KILL USER outlasts its own entry, but not that of another client") {
+  for (const bool is_overtaken : {false, true}) {
+    gateway_with_users node;
+    const auto client = node.client_of_new_user("+@all ~*");
+    node.core.node().home.node = 1;
+    for (const std::uint64_t id : {1, 2})
+      node.core.node().members.members[peer_id{id}].votes = true;
+    CHECK(node.ask(client, "SET k 1") == ok);
+    if (is_overtaken)
+      node.apply_elsewhere(users::end_logins_entry("app"));
+    CHECK(node.ask(client, "CLIENT KILL USER app").empty()); // Node 2 does not confirm it.
+    node.passed += resp::access_control::lease;
+    node.wakes();
+    CHECK(node.ask(client, "PING") == (is_overtaken ? ":0\r\n" : ":0\r\n+PONG\r\n"));
   }
 }
 

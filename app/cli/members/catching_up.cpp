@@ -70,7 +70,8 @@ exit_code wait_for_members(const status_settings& settings) {
     const bool lags = answer.text.starts_with(not_yet);
     const auto why = server_error(answer.text.substr(lags ? not_yet.size() : 0));
     if (result.outcome == try_outcome::untrusted || (result.outcome == try_outcome::replied && !lags)) {
-      std::cerr << "troupe status: " << to_string(result.from) << ": " << why << '\n';
+      std::cerr << "troupe status: " << to_string(result.from) << ": " << why << '\n'
+                << ignored_password_hint(settings.access, why);
       return exit_code::failed;
     }
     if (why != told && (left() > 0s || told.empty()))

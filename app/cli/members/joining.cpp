@@ -3,6 +3,7 @@
 #include "actors/client/resp_client.hpp"
 #include "actors/members/remedies.hpp"
 #include "app/cli/node/node_log.hpp"
+#include "app/node/join_check.hpp"
 #include "messages/phrases.hpp"
 #include "persistence/data_directory.hpp"
 
@@ -13,6 +14,14 @@ namespace troupe {
 namespace {
 
 using namespace std::chrono_literals;
+
+bool is_open(const node_settings& node) {
+  return node.client_password.empty() && !node.wants_client_certificates;
+}
+
+bool begins_with_tls(const node_settings& node) {
+  return node.tls_clients == tls_mode::require && !node.certificates.ca.empty();
+}
 
 resp_reply show_ticket(resp_client& client, const join_ticket& ticket) {
   resp_reply answer;
@@ -33,10 +42,9 @@ join_ticket check_ticket(const node_settings& node, const tls::shared_credential
   const auto noted = data_directory::read_identity(*real_file_system(), node.data_directory);
   if (noted && noted->ticket.empty())
     return ticket;
-  const bool begins_with_tls = node.tls_clients == tls_mode::require && !node.certificates.ca.empty();
-  auto client = resp_client::connect(at, 10s, begins_with_tls ? credentials : nullptr);
+  auto client = resp_client::connect(at, 10s, begins_with_tls(node) ? credentials : nullptr);
   auto answer = show_ticket(client, ticket);
-  if (answer.is_error("DENIED") && !node.certificates.ca.empty() && credentials && !begins_with_tls) {
+  if (answer.is_error("DENIED") && !node.certificates.ca.empty() && credentials && !begins_with_tls(node)) {
     client = resp_client::connect(at, 10s, credentials);
     answer = show_ticket(client, ticket);
   }
@@ -48,10 +56,11 @@ join_ticket check_ticket(const node_settings& node, const tls::shared_credential
             + " does not accept this node's certificate from a client; calling the members that the ticket names");
     return ticket;
   }
-  if (node.client_password.empty() && client.call({"PING"}, 1s).is_error("NOAUTH"))
-    write_message(node.logs_as, "warning",
-                  "troupe node: warning: " + to_string(at)
-                      + " wants a password, and this node has none of its own; give it the same --password-file");
+  if (is_open(node)) // An older release knows no OPEN. The node then finds out after it has joined.
+    if (const auto reply =
+            client.call({"TROUPE", "JOIN", std::to_string(ticket.id.value()), ticket.secret, "OPEN"}, 10s);
+        reply.is_error("NOAUTH"))
+      throw join_error{exit_code::failed, std::string{resp::open_member_refusal}};
   if (const auto checked = parse_ticket(answer.text);
       checked && checked->id == ticket.id && checked->members.cluster_id == ticket.members.cluster_id)
     return *checked;
@@ -71,6 +80,16 @@ join_ticket check_ticket(const node_settings& node, const tls::shared_credential
                    words + "; "
                        + (is_used ? used_ticket_remedy(ticket.id, has_quorum)
                                   : "check the address, or get a new ticket with troupe member add")};
+}
+
+bool join_address_wants_login(const node_settings& node, const tls::shared_credentials& credentials) {
+  if (node.join.host.empty() || !is_open(node))
+    return false;
+  const auto ping = [&](const tls::shared_credentials& with) {
+    return resp_client::connect(node.join, 2s, with).call({"PING"}, 2s);
+  };
+  const auto reply = ping(begins_with_tls(node) ? credentials : nullptr);
+  return (reply.is_error("DENIED") && !node.certificates.ca.empty() ? ping(credentials) : reply).is_error("NOAUTH");
 }
 
 } // namespace troupe

@@ -260,14 +260,13 @@ TEST_CASE("A cut-off node serves stale reads only if it has never seen a change 
   }
 }
 
-TEST_CASE("CONFIG SET requirepass is refused while the user default has passwords of its own") {
+TEST_CASE("CONFIG SET requirepass replaces the passwords that ACL SETUSER has given the user default") {
   fake_gateway node;
   const auto admin = node.client_comes();
   CHECK(node.asks(admin, "ACL SETUSER default >old\r\n") == "+OK\r\n");
-  CHECK(node.asks(admin, "CONFIG SET timeout 5 REQUIREPASS new\r\n").starts_with("-ERR CONFIG SET failed"));
-  CHECK(node.asks(admin, "CONFIG GET timeout\r\n").ends_with("$1\r\n0\r\n"));
-  CHECK(node.asks(admin, "ACL SETUSER default nopass\r\nCONFIG SET requirepass new\r\nAUTH new\r\n")
-        == "+OK\r\n+OK\r\n+OK\r\n");
+  CHECK(node.asks(admin, "CONFIG SET timeout 5 REQUIREPASS new\r\nAUTH new\r\n") == "+OK\r\n+OK\r\n");
+  CHECK(node.asks(admin, "CONFIG GET timeout\r\n").ends_with("$1\r\n5\r\n"));
+  CHECK(node.asks(admin, "AUTH old\r\n").starts_with("-WRONGPASS"));
 }
 
 TEST_CASE("A node whose clock is off goes by the cluster's time") {
