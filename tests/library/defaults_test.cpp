@@ -275,7 +275,8 @@ TEST_CASE("A cluster of one grows only once its peers name another node") {
   const member_change add{member_change::kind::add, peer_id{2}, all.addresses[1]};
   const auto refused = all[0].change_members(add);
   CHECK(refused.what == change_result::kind::not_done);
-  CHECK(refused.why == Contains(("config.peers 1=" + all.addresses[0] + ",2=" + all.addresses[1] + ' ').c_str()));
+  CHECK(refused.why.c_str()
+        == Contains(("config.peers 1=" + all.addresses[0] + ",2=" + all.addresses[1] + ' ').c_str()));
   CHECK(all[0].state().members.size() == 1);
 
   all.start_all();

@@ -1,6 +1,6 @@
 // What a name in an address stands for, where the hosts file gives it several addresses.
 #include "actors/link/loopback_name.hpp"
-#include "tests/process/real_cluster.hpp"
+#include "tests/process/growing_cluster.hpp"
 #include "tests/process/small_disks.hpp"
 
 #include <netinet/in.h>
@@ -99,10 +99,10 @@ TEST_CASE("A node's own name on loopback is reported only if a peer is remote") 
 TEST_CASE("A node's own name on loopback is reported when a remote member is added") {
   TROUPE_NEEDS_SMALL_DISKS();
   const other_hosts hosts{"127.0.0.1 db1\n0.0.0.0 far\n"};
-  real_cluster one{1, {"--insecure"}};
-  auto& self = one.cluster.at(peer_id{1});
+  growing_cluster one{1, {"--insecure"}};
+  auto& self = one.node(1);
   self.peer.host = "db1";
-  one.start_all();
+  one.name_in_peers(2);
   const auto id = one.await_level();
   const auto is_reported = [&] { return contents(self.log).find("event=listens_on_loopback") != std::string::npos; };
   CHECK_FALSE(is_reported());

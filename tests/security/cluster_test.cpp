@@ -21,6 +21,7 @@ struct secured_cluster : real_cluster {
 
   test_authority ca;
   tls::shared_credentials of_clients = ca.trusted_by(ca.client());
+  std::string more_peers; ///< Follows the founders in `--peers`.
 
   demo_cluster::member& node(std::uint64_t id) { return cluster.at(peer_id{id}); }
   std::string stem(std::uint64_t id) { return scratch / ("tls-" + std::to_string(id)); }
@@ -35,6 +36,7 @@ struct secured_cluster : real_cluster {
     }
     std::filesystem::remove(one.log);
     auto words = cluster.flags(one);
+    *(std::ranges::find(words, "--peers") + 1) += more_peers;
     words.insert(words.end(), more.begin(), more.end());
     std::string why;
     one.process = child_process::start(troupe_program, words, one.log, {}, why);
@@ -282,6 +284,9 @@ TEST_CASE("a node joins a cluster that wants client certificates, as member add 
   all.run_with_tls(1, {"--tls-auth-clients"});
   all.require_served(1);
   const auto ports = free_ports(6);
+  all.more_peers = ",2=127.0.0.1:" + std::to_string(ports[1]);
+  all.run_with_tls(1, {"--tls-auth-clients"});
+  all.require_served(1);
   std::vector<child_process> joined;
   for (const std::uint64_t id : {2, 3, 4}) {
     const auto name = std::to_string(id);

@@ -14,8 +14,8 @@ SCENARIO("a command that needs a higher feature level waits for it") {
   REQUIRE(house.wanted_levels == std::vector{highest_feature_level});
   WHEN("the level comes into force") {
     house.step(event::level_decided{client, {true}});
-    CHECK(house.hears(client) == ":6\r\n+PONG\r\n");
-    CHECK(house.asks(client, "TROUPE FINISH-UPGRADE\r\n") == ":6\r\n");
+    CHECK(house.hears(client) == ":7\r\n+PONG\r\n");
+    CHECK(house.asks(client, "TROUPE FINISH-UPGRADE\r\n") == ":7\r\n");
     CHECK(house.wanted_levels.size() == 1);
   }
   WHEN("a member prevents that") {
