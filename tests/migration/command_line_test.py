@@ -29,10 +29,7 @@ class LostOutput(Case):
         super().setUp()
         [self.node] = self.cluster(1, level=NEWEST_LEVEL)
         self.node("SET", "note", "two\nlines")
-        self.newcomer = f"127.0.0.1:{free_port()}"  # A lone node adds a member only with a longer --peers.
-        self.node.kill()
-        self.node.arguments[self.node.arguments.index("--peers") + 1] += f",2={self.newcomer}"
-        self.node.start()
+        self.newcomer = self.node.name_newcomer()
         wait_for(lambda: self.node("GET", "note"), "the restart")
         self.at, self.disk = f"--at {self.node.address} --timeout 120s", f"data-{self.node.port}"
 
@@ -91,7 +88,7 @@ class LostOutput(Case):
             return (self.folder / name).stat().st_mode & 0o777
         os.mkfifo(self.folder / "pipe")
         self.addCleanup(os.close, os.open(self.folder / "pipe", os.O_RDWR))
-        add = f"member add 2 127.0.0.1:{free_port()} {self.at}"
+        add = f"member add 2 {self.newcomer} {self.at}"
         for line in f"backup - {self.at}", add:
             self.assertEqual([mode_after(line, name) for name in ("file", "pipe")], [0o600, 0o664])
         for line in f"backup f.rdb {self.at}", f"{add} --ticket t", f"member list {self.at}":

@@ -95,6 +95,17 @@ class Server(Process):
     def __call__(self, *words, database=0):
         return self.client(database).execute_command(*words)
 
+    def name_newcomer(self):
+        """Restarts a lone node with a node 2 in its --peers, so that it adds members. Returns that node's address."""
+        address = f"127.0.0.1:{free_port()}"
+        starts = self.output().count("ready ")
+        self.kill()
+        self.disconnect()
+        self.arguments[self.arguments.index("--peers") + 1] += f",2={address}"
+        self.start()
+        self.wait_for_line("ready ", starts + 1)
+        return address
+
     def disconnect(self):
         """Closes the idle connections of the test. The next command connects again."""
         for each in self.clients.values():

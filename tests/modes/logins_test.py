@@ -61,7 +61,8 @@ def problems(case, node, *flags):
 def join(case, member, number, *flags, access=(), add="add"):
     """Starts a new member."""
     port = free_port()
-    case.troupe("member", add, number, f"127.0.0.1:{free_port()}", "--at", member.address, "--ticket", f"ticket-{port}",
+    address = member.name_newcomer() if number == 2 else f"127.0.0.1:{free_port()}"
+    case.troupe("member", add, number, address, "--at", member.address, "--ticket", f"ticket-{port}",
                 *access).require_end(0)
     return Server(case, port, [PROGRAM, "node", "--ticket", f"ticket-{port}", "--client", f"127.0.0.1:{port}", "--data",
                                f"data-{port}", "--segment-size", "1MiB", "--election-timeout", "1500ms..3000ms",
