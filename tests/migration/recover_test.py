@@ -1,4 +1,4 @@
-"""`troupe recover --to` on the directories of each kind of program: who gets an id floor, and who keeps the way back."""
+"""`troupe recover --to` for each kind of program: who gets an id floor, and who keeps the way back."""
 import time
 import unittest
 
