@@ -157,8 +157,8 @@ std::string status_table_text(const node_status& status) {
 std::string ignored_password_hint(const server_access& access, std::string_view error) {
   if (!error.starts_with("WRONGPASS") || (!access.user.empty() && access.user != "default"))
     return {};
-  return "troupe status: a new password in a node's settings has no effect once the user default has one for all "
-         "nodes; to make it count, log in with the present one, and run ACL SETUSER default resetpass >PASSWORD\n";
+  return "troupe status: a node reads its password only when it starts. That one has no effect once the user default "
+         "has one for all nodes; then log in with the present one, and run CONFIG SET requirepass PASSWORD\n";
 }
 
 std::variant<node_status, no_status> status_in(const resp_reply& reply) {

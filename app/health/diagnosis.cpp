@@ -291,7 +291,7 @@ void diagnosis::check_files(const shard_map* shards) {
 void diagnosis::check_store(bool is_importing, bool is_memory_full) {
   if (is_importing)
     problems_.push_back({"importing", nobody, "writes are refused, and no key expires: an import is under way",
-                         "end it with troupe import --finish, or give it up with --abort"});
+                         "end it by its troupe import command with --finish, or give it up with --abort"});
   if (is_memory_full)
     problems_.push_back(
         {"memory_full", nobody, "writes that need memory are refused: a voter has reached its memory limit",

@@ -42,10 +42,11 @@ std::vector<cluster_problem> login_problems(const std::vector<member_health>& me
                             + ": a new member does not serve without a password while the others ask for a login",
                         "restart " + node_names(ids) + " with " + same_login});
   if (const auto ids = in_state(login_state::ignored_password); !ids.empty())
-    problems.push_back({"password_ignored", only_one_of(ids),
-                        "the password in the settings of " + node_names(ids)
-                            + " has no effect: the user default has another one for all nodes, which still works",
-                        std::string{ignored_password_remedy}});
+    problems.push_back(
+        {"password_ignored", only_one_of(ids),
+         "the password in the settings of " + node_names(ids)
+             + " has no effect: the user default has its own rules for all nodes, and a password there still works",
+         std::string{ignored_password_remedy}});
   return problems;
 }
 

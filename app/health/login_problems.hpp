@@ -11,7 +11,7 @@ namespace troupe::resp {
 
 /// The remedy for `login_state::ignored_password`.
 inline constexpr std::string_view ignored_password_remedy =
-    "to make it the password of default, log in with the present one, and run ACL SETUSER default resetpass >PASSWORD; "
+    "to make it the password of default, log in with the present one, and run CONFIG SET requirepass PASSWORD; "
     "otherwise put the present one into the node's settings, and restart it";
 
 /// Returns at most one problem of each kind, which names all its nodes.

@@ -599,7 +599,7 @@ TEST_CASE("Content that comes in pieces is whole when all of it came and matches
   CHECK_FALSE(other.is_whole());
 }
 
-TEST_CASE("A snapshot has content version 1 below feature level 2, and version 2 from there on") {
+TEST_CASE("A snapshot has content version 1 below feature level 2, version 2 from there on, and 3 with offsets") {
   constexpr std::size_t version_at = 8;
   snapshot_head head{configuration::of({peer_id{1}}), {}, 1};
   auto old = content_of(head, "the state");
@@ -609,8 +609,14 @@ TEST_CASE("A snapshot has content version 1 below feature level 2, and version 2
   CHECK(content[version_at] == 2);
   CHECK(snapshot_state{std::make_shared<text_reader>(content)}.head() == head);
   CHECK(read_back(content) == "the state");
-  content[version_at] = 3;
-  CHECK_THROWS_WITH(read_back(content), doctest::Contains("version 3; this program reads versions 1 to 2"));
+  content[version_at] = 4;
+  CHECK_THROWS_WITH(read_back(content), doctest::Contains("version 4; this program reads versions 1 to 3"));
+  for (const auto& offsets : {log_offsets{.clock = 0}, log_offsets{.clock = -7, .id_floor = 9}, log_offsets{.id_floor = 9}}) {
+    head.offsets = offsets;
+    content = content_of(head, "the state");
+    CHECK(content[version_at] == 3);
+    CHECK(snapshot_state{std::make_shared<text_reader>(content)}.head() == head);
+  }
   old[version_at] = 2;
   CHECK_THROWS_WITH(read_back(old), doctest::Contains("does not fit its content version"));
 }

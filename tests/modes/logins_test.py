@@ -253,7 +253,7 @@ class PasswordProblems(Case):
         wait_for(lambda: not problems(self, nodes[0]), "no problems")
 
     def test_node_and_status_name_a_password_file_without_effect(self):
-        command = "ACL SETUSER default resetpass >PASSWORD"
+        command = "CONFIG SET requirepass PASSWORD"
         flags, former = password_file(self, "old-word"), password_file(self, "old-word", "former")
         nodes = serving(self, 3, *flags, password="old-word")
         nodes[0]("ACL", "SETUSER", "default", ">old-word")

@@ -40,6 +40,7 @@ void print_next_steps(const std::string& cluster, const std::map<peer_id, std::s
   for (const auto& [id, directory] : members)
     std::cout << "  troupe node --cluster " << cluster << " --id " << id.value() << " --peers " << peers
               << " --client HOST:PORT --data " << shell_word(directory) << '\n';
+  std::cout << "Add the old nodes' --password-file and TLS settings, which no backup holds.\n";
 }
 
 } // namespace

@@ -68,7 +68,8 @@ std::string user_restore::report() const {
       others += (others.empty() ? "" : ", ") + shown(name);
   if (is_left_out_)
     return "\nleft out the backup's users, whose logins may have been revoked since: " + others
-        + "\n--users restores the missing ones with the keys, and --users-only without the keys";
+        + "\nto add the missing ones, run it again with --users-only and without --replace; --users adds them with the "
+          "keys";
   auto lines = "\nusers: " + std::to_string(written.size()) + " restored"
       + (others.empty() ? "" : "; kept as the cluster had them, without both --users and --replace: " + others);
   const auto saved_default = saved_->find(users::default_user).value_or(users::user{});
