@@ -25,6 +25,7 @@ struct founder_and_joiner : durable::hosts<2> {
     configs[0].peers.erase(peer_id{2});
     open_passing(0);
     submit_to_leader("a");
+    REQUIRE(next(0) == "2:a");
   }
 
   void invite() {

@@ -29,6 +29,9 @@ TEST_CASE("an embedded node joins with a ticket over TLS, and goes on when the f
   auto one = std::make_unique<node>(founder, std::make_shared<embedding::counter>());
   REQUIRE(embedding::eventually([&] { return one->submit("1").get().is_answered(); }));
   CHECK(one->change_members({change::add, peer_id{2}, "nowhere"}).what == change_result::kind::not_done);
+  founder.peers[peer_id{2}] = addresses[1];
+  one.reset();
+  one = std::make_unique<node>(founder, std::make_shared<embedding::counter>());
 
   auto joiner = config_of(2);
   joiner.ticket = one->change_members({change::add, peer_id{2}, addresses[1]}).ticket;

@@ -19,6 +19,11 @@ struct hosts_with_snapshots : hosts<4> {
       std::erase_if(configs[i].peers, [&](const auto& each) { return each.first.value() > founders; });
       open_passing(i);
     }
+    if (founders == 1) { // A cluster of one grows only with a longer list.
+      REQUIRE(owners[0]->wait_for_leader(patience) != nobody);
+      configs[0].peers[configs[joiner].id] = addresses[joiner];
+      open_passing(0);
+    }
     index = submit_to_leader("a");
     for (std::size_t i = 0; i < founders; ++i) {
       REQUIRE(next(i) == at(index, "a"));

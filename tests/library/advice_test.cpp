@@ -65,6 +65,7 @@ TEST_CASE("Each flag and verb in the library's sources has a name for embedders"
 
 TEST_CASE("The exceptions and the log of a node and a durable peer advise what these have") {
   nodes_of<> two{2};
+  two.adjust = [](node_config& config) { config.max_feature_level = 1; }; // A durable peer refuses any other.
   const auto start = [](const node_config& config) { const node made{config, std::make_shared<counter>()}; };
   two.start(0, std::make_shared<counter>());
   two.start(1, std::make_shared<counter>());
