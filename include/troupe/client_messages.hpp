@@ -5,7 +5,6 @@
 #include "troupe/disk_fault.hpp"
 #include "troupe/members.hpp"
 #include "troupe/raft_messages.hpp"
-#include "troupe/released_fields.hpp"
 #include "troupe/shared_bytes.hpp"
 #include "troupe/state_machine.hpp"
 
@@ -49,8 +48,6 @@ struct submission_answered {
   /// The peer has passed them on, and another node may have computed them.
   /// Otherwise they come straight from this node's state machine, behind all that it has sent before.
   bool is_relayed = false;
-
-  TROUPE_RELEASED_FIELDS(number, offset, answers)
 };
 
 /// Refuses all unanswered operations of batch `number`, from `offset` on.
@@ -76,7 +73,15 @@ struct start_reply {
   /// `too_large`: it leads, and takes no command of that size. `stopped`: this peer is stopping.
   std::optional<refusal> refused = {};
 
-  TROUPE_RELEASED_FIELDS(index, term, is_leader)
+  /// Serves that structured binding, which leaves `refused` out.
+  template <std::size_t I>
+  [[nodiscard]] constexpr auto& get() {
+    return std::get<I>(std::tie(index, term, is_leader));
+  }
+  template <std::size_t I>
+  [[nodiscard]] constexpr const auto& get() const {
+    return std::get<I>(std::tie(index, term, is_leader));
+  }
 };
 
 /// The course's GetState().
@@ -223,10 +228,6 @@ struct peer_state {
   std::vector<peer_id> rolled_back = {};
   /// How long ago its state machine or service last finished entries. Unlike `applied`, it follows each command.
   duration last_apply_ago = {};
-
-  TROUPE_RELEASED_FIELDS(id, role, term, is_leader, leader, commit, applied, last, log_start, snapshot, snapshot_bytes,
-                         is_disk_full, has_say, followers, stale_replies_dropped, elections_started, leader_changes,
-                         longest_leader_silence)
 };
 
 /// Who leads, as one node knows it. A node that is cut off learns late that it leads no more. So this is no lock.
@@ -262,8 +263,6 @@ struct applied_command {
   term_number term;
   shared_bytes command;
   progress_mark progress = {}; ///< The end of the message shows the peer that the service makes progress.
-
-  TROUPE_RELEASED_FIELDS(peer, index, term, command)
 };
 
 /// A state that replaces everything delivered so far: the next command has a higher index. It comes in order with
@@ -324,7 +323,8 @@ struct outcome {
 
 } // namespace troupe
 
-TROUPE_BIND_RELEASED_FIELDS(submission_answered);
-TROUPE_BIND_RELEASED_FIELDS(start_reply);
-TROUPE_BIND_RELEASED_FIELDS(applied_command);
-TROUPE_BIND_RELEASED_FIELDS(peer_state);
+template <>
+struct std::tuple_size<troupe::start_reply> : std::integral_constant<std::size_t, 3> {};
+template <std::size_t I>
+struct std::tuple_element<I, troupe::start_reply>
+    : std::tuple_element<I, std::tuple<troupe::log_index, troupe::term_number, bool>> {};

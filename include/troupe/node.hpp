@@ -12,7 +12,6 @@
 
 #include "troupe/client_messages.hpp"
 #include "troupe/peer_options.hpp"
-#include "troupe/released_fields.hpp"
 #include "troupe/state_machine.hpp"
 #include "troupe/tls.hpp"
 #include "troupe/types.hpp"
@@ -48,8 +47,6 @@ struct node_end {
   /// With `bad_data`: it was removed from its cluster. Only then may the handler return; have another thread stop the
   /// node.
   bool is_removed = false;
-
-  TROUPE_RELEASED_FIELDS(why, words)
 };
 
 /// Called at most once per reason, from any of the node's threads. Must end the process and must not throw: the node
@@ -117,9 +114,6 @@ struct node_config {
   observer_maker http = {};
   /// Which replica answers this node's reads. By default the leader's. A `sharded_node` takes only the default.
   read_policy reads = {};
-
-  TROUPE_RELEASED_FIELDS(id, peers, data_directory, cluster, listen, insecure, segment_bytes, options, keep_seed,
-                         gather, on_end)
 };
 
 /// A running node. All members may be called from any thread, but not from the state machine and not from a callback.
@@ -238,6 +232,3 @@ private:
 };
 
 } // namespace troupe
-
-TROUPE_BIND_RELEASED_FIELDS(node_end);
-TROUPE_BIND_RELEASED_FIELDS(node_config);

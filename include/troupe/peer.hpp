@@ -95,8 +95,6 @@ struct peer_parts {
 
   /// In place of `machine` and `service`: a service that takes its commands in batches.
   batch_service_actor batch_service = {};
-
-  TROUPE_RELEASED_FIELDS(self, group, members, options, others, store, disk, machine, service, where, on_fatal)
 };
 
 /// Makes a peer from the state in its store. The peer is fully built, but sends nothing until it gets `begin`.
@@ -136,5 +134,3 @@ struct port_options {
 [[nodiscard]] std::string misfit(const peer_options& options);
 
 } // namespace troupe
-
-TROUPE_BIND_RELEASED_FIELDS(peer_parts);

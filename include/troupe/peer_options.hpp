@@ -2,7 +2,6 @@
 /// How a peer is timed and bounded. Every bound is here, with its unit.
 #pragma once
 
-#include "troupe/released_fields.hpp"
 #include "troupe/types.hpp"
 
 #include <cstddef>
@@ -35,8 +34,6 @@ struct timing {
   /// Zero: never. At most `longest_read_lease`; 20 ms suit a local network. It takes effect at feature level 2.
   /// Reads then stay linearizable only while no member's clock runs a third faster than the leader's `lease_clock`.
   duration read_lease = {};
-
-  TROUPE_RELEASED_FIELDS(heartbeat, election_timeout_min, election_timeout_max, commit_notice)
 };
 
 /// Bounds of one peer. What exceeds one is refused at once, with an error of its own.
@@ -153,11 +150,6 @@ struct peer_options {
   /// At the default `state_hash_entries`, a due checksum waits until checksums take only a fiftieth of the time.
   /// It is then made even if no further command comes.
   bool postpones_state_hashes = true;
-
-  TROUPE_RELEASED_FIELDS(times, limits, term_start_no_op, snapshots, state_hash_entries, client_deadline, seed)
 };
 
 } // namespace troupe
-
-TROUPE_BIND_RELEASED_FIELDS(timing);
-TROUPE_BIND_RELEASED_FIELDS(peer_options);

@@ -7,7 +7,6 @@
 #pragma once
 
 #include "troupe/entry.hpp"
-#include "troupe/released_fields.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
@@ -49,8 +48,6 @@ struct vote_reply {
   bool granted = false;
   /// The voter's wall clock, in microseconds since 1970; 0 if it has none.
   std::int64_t wall_time = 0;
-
-  TROUPE_RELEASED_FIELDS(about, round, pre_vote, granted)
 };
 
 /// A leader's answer to a follower that has lost entries which it may have acknowledged (`hard_state::lost`).
@@ -99,8 +96,6 @@ struct append_entries {
   /// Consecutive, the first beginning at `previous.index + 1`.
   std::vector<entry_batch> batches;
   leader_times times = {};
-
-  TROUPE_RELEASED_FIELDS(about, incarnation, number, previous, commit, read_round, repair, batches)
 };
 
 /// Answers `append_entries`.
@@ -123,8 +118,6 @@ struct append_reply {
   follower_times times = {};
   /// The last entry that the follower has applied. Nothing if its release or its transport does not carry that.
   std::optional<log_index> applied = {};
-
-  TROUPE_RELEASED_FIELDS(about, incarnation, number, read_round, success, match, last, conflict, is_full, lost)
 };
 
 /// A piece of a snapshot, for a follower that needs entries which the leader's log has no more (paper §7, Figure 13).
@@ -205,7 +198,3 @@ struct forward_reply {
 };
 
 } // namespace troupe
-
-TROUPE_BIND_RELEASED_FIELDS(vote_reply);
-TROUPE_BIND_RELEASED_FIELDS(append_entries);
-TROUPE_BIND_RELEASED_FIELDS(append_reply);

@@ -3,7 +3,6 @@
 #pragma once
 
 #include "troupe/members.hpp"
-#include "troupe/released_fields.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
@@ -44,8 +43,6 @@ struct data_group {
   bool is_replaced = false;          ///< A rebalance has replaced it. It is deleted once it is empty.
   std::optional<group_repair> repair = {};
   friend bool operator==(const data_group&, const data_group&) = default;
-
-  TROUPE_RELEASED_FIELDS(members, is_replaced)
 };
 
 struct shard_move {
@@ -92,8 +89,6 @@ struct shard_map {
   /// Returns whether the group owns a shard, or an open move or a repair needs it.
   [[nodiscard]] bool is_in_use(group_id group) const;
   friend bool operator==(const shard_map&, const shard_map&) = default;
-
-  TROUPE_RELEASED_FIELDS(configuration, groups, owners, moves, last_group, last_move, replicas)
 };
 
 struct shard_change {
@@ -118,8 +113,6 @@ struct shard_change {
   bool is_dry_run = false; ///< Nothing changes. The result has the map as it would be.
   /// Without it, a `repair` is not done, and `shard_result::why` says which acknowledged commands may be lost.
   bool accepts_loss = false;
-
-  TROUPE_RELEASED_FIELDS(what, groups, nodes, shard)
 };
 
 struct shard_result {
@@ -128,13 +121,6 @@ struct shard_result {
   std::string why = {};                  ///< For the operator, unless it is done.
   shard_map map = {};                    ///< Set if the change is done.
   std::vector<std::uint64_t> bytes = {}; ///< Of a dry run: each shard's last reported size.
-
-  TROUPE_RELEASED_FIELDS(what, why, map)
 };
 
 } // namespace troupe
-
-TROUPE_BIND_RELEASED_FIELDS(data_group);
-TROUPE_BIND_RELEASED_FIELDS(shard_map);
-TROUPE_BIND_RELEASED_FIELDS(shard_change);
-TROUPE_BIND_RELEASED_FIELDS(shard_result);

@@ -62,8 +62,6 @@ struct shard_options {
   /// Other nodes take the replicas of a node that has been silent for so long. Nothing: never.
   /// It is positive, and counts from feature level 3 on. The value at group 0's leader decides.
   std::optional<duration> repair_after = std::chrono::minutes{10};
-
-  TROUPE_RELEASED_FIELDS(shards, replicas, places_groups, deletes_after)
 };
 
 /// Every node is a member of group 0, which holds the shard map. All members of `node` concern that group.
@@ -101,5 +99,3 @@ public:
 };
 
 } // namespace troupe
-
-TROUPE_BIND_RELEASED_FIELDS(shard_options);

@@ -5,7 +5,6 @@
 #include "troupe/assert.hpp"
 #include "troupe/entry.hpp"
 #include "troupe/progress_mark.hpp"
-#include "troupe/released_fields.hpp"
 #include "troupe/shared_bytes.hpp"
 #include "troupe/types.hpp"
 
@@ -40,8 +39,6 @@ struct command {
   bool is_kept_for_retry = false;
   /// The program version in force at this place in the log.
   program_version version = 1;
-
-  TROUPE_RELEASED_FIELDS(index, term, leader_time, session, content)
 };
 
 /// Answers to a run of commands or queries, in order, in one buffer.
@@ -97,8 +94,6 @@ struct answer_list {
       sum += each.bytes.size();
     return sum;
   }
-
-  TROUPE_RELEASED_FIELDS(bytes, ends)
 };
 
 /// A state, piece by piece.
@@ -151,8 +146,6 @@ struct evaluation_limits {
   bool is_overdue = false;
   /// Null without that option. Valid during the call only.
   evaluation_watch* watch = nullptr;
-
-  TROUPE_RELEASED_FIELDS(time, bytes, is_resent)
 };
 
 /// The result of `state_machine::evaluate`.
@@ -168,8 +161,6 @@ struct evaluation {
   bool may_split = false;
   /// The request's mark is `missing`, and the fork is unchanged. The leader commits one, and evaluates it again.
   bool wants_mark = false;
-
-  TROUPE_RELEASED_FIELDS(content, has_spoiled_fork)
 };
 
 /// Where a state on disk stands. See `state_machine::store_checkpoint`.
@@ -289,8 +280,3 @@ public:
 };
 
 } // namespace troupe
-
-TROUPE_BIND_RELEASED_FIELDS(command);
-TROUPE_BIND_RELEASED_FIELDS(answer_list);
-TROUPE_BIND_RELEASED_FIELDS(evaluation_limits);
-TROUPE_BIND_RELEASED_FIELDS(evaluation);
