@@ -198,8 +198,7 @@ node_options options_of(const node_config& config, const state_machine* machine,
   if (config.applier == applier_mode::thread)
     options.where.applier = placement::detached;
   options.peer = config.options;
-  if (!config.keep_seed)
-    options.peer.seed = std::uint64_t{dice()} << 32 | dice();
+  options.peer.seed = std::uint64_t{dice()} << 32 | dice();
   options.fresh_uuid = draw_uuid(dice);
   options.is_embedded = true;
   const bool is_plain = shards == nullptr && !is_replicated_actor;
@@ -322,7 +321,7 @@ struct node::inside {
         running{system, *files, options_of(config, machine.get(), sharded, typed != nullptr), machine,
                 end_handler_of(config)},
         peer{running.peer()}, whole{running.whole()},
-        port{spawn_port(system, placement::io, peer, {config.gather}, describe_program(machine, {config.id, running.start_id()}, config.options, typed), config.reads)},
+        port{spawn_port(system, placement::io, peer, config.gather, describe_program(machine, {config.id, running.start_id()}, config.options, typed), config.reads)},
         public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, shards{running.shards()},
         shard_count{shards_in_name(config.cluster)}, started_with{config} {
     caf::anon_send(peer, keep_operations{.for_first_leader = true, .for_later_leaders = typed != nullptr});

@@ -8,7 +8,7 @@ foreach(floor messages persistence conformance cores client actors)
 endforeach()
 set_target_properties(troupe_library PROPERTIES OUTPUT_NAME troupe EXPORT_NAME troupe LINKER_LANGUAGE CXX)
 target_include_directories(troupe_library SYSTEM INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
-# Troupe itself needs no CAF::io. Programs written for release 0.1 load its middleman.
+# Troupe itself needs no CAF::io. Programs load its middleman for their own clients, as examples/locks does.
 target_link_libraries(troupe_library INTERFACE CAF::io spdlog::spdlog ISAL::isal URING::uring OpenSSL::SSL)
 target_compile_features(troupe_library INTERFACE cxx_std_20)
 target_compile_definitions(troupe_library INTERFACE CAF_ENABLE_TYPE_ID_CHECKS)

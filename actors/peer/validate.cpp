@@ -62,9 +62,4 @@ std::string validate(const peer_options& options) {
   return {};
 }
 
-/// The public name.
-std::string misfit(const peer_options& options) {
-  return validate(options);
-}
-
 } // namespace troupe

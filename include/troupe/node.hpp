@@ -87,9 +87,8 @@ struct node_config {
   bool insecure = false;
   /// Size of a file of the log.
   std::size_t segment_bytes = std::size_t{64} << 20;
-  /// Timing and bounds. The seed is drawn anew at each start, unless `keep_seed`.
+  /// Timing and bounds. The seed is drawn anew at each start.
   peer_options options = {};
-  bool keep_seed = false;
   /// Bounds of what waits between `submit` and the peer.
   gather_limits gather = {};
   /// Called when the node cannot go on. If empty, the reason goes to stderr and the process exits at once with code 1,

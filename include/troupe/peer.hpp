@@ -118,19 +118,9 @@ struct peer_parts {
 /// Optional, and harmless if wrong: a reply that still arrives counts. Call it from any thread.
 void report_lost(const peer_handle& sender, const lost_request& what);
 
-/// Bounds of a port.
-struct port_options {
-  /// Operations that wait and batches under way; what exceeds `waiting_bytes` is refused as `busy` at once.
-  gather_limits limits;
-};
-
 /// Makes a port, which batches operations that arrive together. When the peer ends, the port answers all open
-/// operations and ends too.
+/// operations and ends too. What exceeds `limits` is refused as `busy` at once.
 [[nodiscard]] port_actor open_port(caf::actor_system& system, const peer_handle& peer, placement where,
-                                   port_options options = {});
-
-/// Validates the options. Returns a text that names the bad field, its value and what is allowed; empty if all is
-/// valid.
-[[nodiscard]] std::string misfit(const peer_options& options);
+                                   const gather_limits& limits = {});
 
 } // namespace troupe

@@ -35,7 +35,7 @@ struct request_vote {
   /// Names the attempt. Re-sent with the same round until answered.
   std::uint64_t round = 0;
   bool pre_vote = false;
-  /// Set when the leader itself asked the candidate to run: leader stickiness does not apply (thesis 3.10).
+  /// Set when the leader itself asked the candidate to run: leader stickiness does not apply (thesis 4.2.3).
   bool transfer = false;
   log_position last_log;
 };

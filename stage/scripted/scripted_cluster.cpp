@@ -2,6 +2,7 @@
 #include "troupe/scripted_cluster.hpp"
 
 #include "actors/loop/calling_thread.hpp"
+#include "actors/peer/validate.hpp"
 #include "messages/program_version.hpp"
 #include "messages/text.hpp"
 #include "stage/scripted/hosts.hpp"
@@ -26,7 +27,7 @@ void require_argument(bool holds, const std::string& otherwise) {
 
 const scripted_options& validated(const scripted_options& given) {
   require_argument(given.peers >= 1 && given.peers <= 9, "`peers` must be from 1 to 9");
-  const auto mistake = misfit(given.options);
+  const auto mistake = validate(given.options);
   require_argument(mistake.empty(), mistake);
   if (on_failed_assertion != nullptr)
     throw std::logic_error{"scripted_cluster: another simulated cluster exists. Destroy it first"};
