@@ -247,6 +247,13 @@ struct own_system {
 
 } // namespace
 
+node_config node_config::of(std::uint64_t id, std::string directory, const std::vector<std::string>& addresses) {
+  node_config config{.id = peer_id{id}, .peers = {}, .data_directory = std::move(directory)};
+  for (const auto& address : addresses)
+    config.peers.emplace(peer_id{config.peers.size() + 1}, address);
+  return config;
+}
+
 node_config for_start(node_config config) try {
   config = with_ticket(std::move(config));
   auto& [certificate, key, ca, crl] = config.certificates;

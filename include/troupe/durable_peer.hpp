@@ -1,29 +1,31 @@
 /// \file
 /// Raft across hosts, with the interface of the course labs. docs/start/first-peer.md has an example.
 ///
-///     Make       troupe::make(system, config, service)
-///     Start      request `start`, and receive `start_reply` at once
+///     Make       auto raft = troupe::make(system, config, service)
+///     Start      raft.start(command)
 ///     ApplyMsg   the service receives `applied_command` and `installed_snapshot`
-///     GetState   request `ask_state`, and receive `peer_state`
-///     Snapshot   send `take_snapshot`
-///     Kill       send `stop_peer`, or destroy the `durable_peer`
+///     GetState   raft.state()
+///     Snapshot   raft.snapshot(index, state)
+///     Kill       destroy `raft`
 ///
-/// `controls_of(handle())` adds linearizable reads and news of the leadership.
-/// `starter_of(handle())` and a `batch_service_actor` move many commands with one message.
+/// Event-based actors send the same calls as messages to `raft.handle()`. docs/reference/durable-peer.md has the rules.
 #pragma once
 
 #include "troupe/actors.hpp"
 #include "troupe/node.hpp"
+#include "troupe/node_system.hpp"
 
 #include <concepts>
 #include <functional>
 #include <memory>
+#include <string>
 #include <utility>
 
 namespace troupe {
 
 /// Owns a Raft peer with its log on disk and its links to the other hosts. `make` returns one.
-/// Any thread may call its members. Those that wait must not be called by the service or another event-based actor.
+/// Any thread may call its members. An event-based actor must not call those that wait.
+/// A service that blocks may call `start` and `state`, because they never wait for the service.
 class durable_peer {
 public:
   /// Spawns the service of a peer. It may send that peer messages, but must not wait for their replies.
@@ -42,9 +44,21 @@ public:
   /// A service from a factory then gets an exit message. Any other service goes on.
   ~durable_peer();
 
+  /// The course's Start(). It waits only for the peer's reply, and not for the commit.
+  /// A peer that has ended refuses the command as `stopped`.
+  [[nodiscard]] start_reply start(std::string command);
+  /// The course's GetState(). It waits for the peer's reply. A peer that has ended has the role "stopped".
+  [[nodiscard]] peer_state state() const;
+  /// The course's Snapshot(): `state` includes every command up to `index`. It does not wait. See `take_snapshot`.
+  void snapshot(log_index index, std::string state);
+
   /// Takes `start`, `ask_state`, `take_snapshot` and `stop_peer`. It ignores `begin`, and the messages between peers.
   /// When monitors learn of its end, the directory and the port are free.
   [[nodiscard]] const peer_handle& handle() const;
+  /// Takes `read_barrier` for linearizable reads, and `subscribe_to_leadership`.
+  [[nodiscard]] peer_controls controls() const { return controls_of(handle()); }
+  /// Takes `start_all`, which starts many commands with one request.
+  [[nodiscard]] batch_starter starter() const { return starter_of(handle()); }
 
   /// See `node::wait_for_leader`.
   [[nodiscard]] peer_id wait_for_leader(duration timeout) const;
@@ -78,6 +92,9 @@ private:
 /// It blocks, and throws as the constructor of `node` does. It refuses read leases. The peer runs at feature level 1,
 /// whatever `config.max_feature_level` allows. `system` must outlive the result, and needs no middleman.
 [[nodiscard]] durable_peer make(caf::actor_system& system, const node_config& config, service_actor service);
+
+/// The same for a service that blocks. It must receive both messages of `service_actor`.
+[[nodiscard]] durable_peer make(caf::actor_system& system, const node_config& config, const caf::scoped_actor& service);
 
 /// The same for a `batch_service_actor`, or a handle that extends it.
 template <class Service>

@@ -2,10 +2,7 @@
 /// The managed interface: a whole durable node of a cluster in your process. Give it a state machine; submit commands
 /// and ask queries; that is all. Includes no CAF. docs/develop/library.md compares the interfaces.
 ///
-///     troupe::node_config config;
-///     config.id = troupe::peer_id{1};
-///     config.peers = {{troupe::peer_id{1}, "127.0.0.1:7101"}, ...};
-///     config.data_directory = "/var/lib/counter";
+///     auto config = troupe::node_config::of(1, "/var/lib/counter", {"127.0.0.1:7101", ...});
 ///     troupe::node node{config, std::make_shared<counter>()};
 ///     auto outcome = node.submit("+1").get();
 #pragma once
@@ -17,12 +14,14 @@
 #include "troupe/types.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <future>
 #include <map>
 #include <memory>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
 namespace caf {
 class actor_system;
@@ -113,6 +112,11 @@ struct node_config {
   observer_maker http = {};
   /// Which replica answers this node's reads. By default the leader's. A `sharded_node` takes only the default.
   read_policy reads = {};
+
+  /// Returns the settings of member `id`. The first of `addresses` is that of member 1, and so on.
+  /// Every member gets the same list. The start of the node checks all three arguments.
+  [[nodiscard]] static node_config of(std::uint64_t id, std::string directory,
+                                      const std::vector<std::string>& addresses);
 };
 
 /// A running node. All members may be called from any thread, but not from the state machine and not from a callback.
@@ -131,8 +135,7 @@ public:
   /// unreadable. `what()` says what to do. After a throw nothing is left running.
   node(node_config config, std::shared_ptr<state_machine> machine);
 
-  /// The same in an actor system of yours, which must outlive the node. Set
-  /// `scheduler.policy` to sharing and `scheduler.max-throughput` to a finite number.
+  /// The same in an actor system of yours, which must outlive the node. `node_system` has the right settings.
   node(caf::actor_system& system, node_config config, std::shared_ptr<state_machine> machine);
 
   /// `stop`.

@@ -161,7 +161,13 @@ private:
 
 class durable_owner final : public owner {
 public:
-  call_list calls() override { return calls_of_member(peer_); }
+  call_list calls() override {
+    auto all = calls_of_member(peer_);
+    all.emplace_back([this] { require(peer_.start("x").is_leader, "start"); });
+    all.emplace_back([this] { require(peer_.state().is_leader, "state"); });
+    all.emplace_back([this] { peer_.snapshot(peer_.state().applied, "x"); });
+    return all;
+  }
 
 private:
   programs_system programs_;
