@@ -12,18 +12,13 @@
 int main(int argc, char** argv) try {
   if (argc < 5 || std::atoi(argv[1]) < 1 || std::atoi(argv[3]) < 1 || std::atoi(argv[3]) > 65'535)
     throw std::invalid_argument{"usage: [TICKET=...] kv_server ID DIR CLIENT-PORT ADDRESS-OF-1 [ADDRESS-OF-2 ...]"};
-  troupe::node_config config{.id = troupe::peer_id{std::stoul(argv[1])}, .peers = {}, .data_directory = argv[2]};
-  for (int i = 4; i < argc; ++i)
-    config.peers.emplace(troupe::peer_id(config.peers.size() + 1), argv[i]);
+  auto config = troupe::node_config::of(std::stoul(argv[1]), argv[2], {argv + 4, argv + argc});
   if (const auto* ticket = std::getenv("TICKET"))
     config.ticket = ticket;
   if (std::getenv("KV_LOG") != nullptr) // Also elections and snapshots, and not only warnings.
     troupe::log_to(spdlog::stderr_logger_mt("raft"));
 
-  caf::actor_system_config settings;
-  troupe::compat::add_types<caf::id_block::kv_types>(settings);
-  troupe::compat::load<caf::io::middleman>(settings);
-  caf::actor_system system{troupe::compat::set_policy(settings, "sharing")};
+  troupe::node_system<caf::id_block::kv_types, caf::io::middleman> system;
   kv::service_handle service;
   auto raft = troupe::make(system, config, [&](caf::actor_system&, troupe::peer_id, const troupe::peer_handle& peer) {
     return service = system.spawn<kv::service>(peer, kv::options{});

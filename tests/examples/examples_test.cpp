@@ -76,7 +76,7 @@ struct raft_peers : three_processes {
     seen.at(i) = {};
     if (!network)
       return start(i, {programs + "raft_peer"});
-    std::vector<std::string> command{programs + "raft_peer", std::to_string(i + 1), directory(i), "--insecure"};
+    std::vector<std::string> command{"RAFT_INSECURE=1", programs + "raft_peer", std::to_string(i + 1), directory(i)};
     for (std::size_t host = 1; host <= 3; ++host)
       command.push_back(testing::host_network::address_of(host) + ":7301");
     const testing::inside there{network->at(i + 1)};
@@ -195,7 +195,7 @@ struct sql_cluster : three_processes {
 TEST_CASE_FIXTURE(three_processes, "The replicated counter counts at any host, and after all were killed") {
   const auto value_at = [&](std::size_t i) {
     std::string reply;
-    REQUIRE(comes_true([&] { return !(reply = nodes.at(i)->ask("0")).starts_with("error"); }));
+    REQUIRE(comes_true([&] { return !(reply = nodes.at(i)->ask("0")).starts_with("failed"); }));
     return reply;
   };
   for (std::size_t i = 0; i < 3; ++i)

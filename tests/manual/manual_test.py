@@ -6,7 +6,6 @@ import shutil
 import signal
 import subprocess
 import tempfile
-import textwrap
 import unittest
 from http.client import HTTPConnection
 from pathlib import Path
@@ -136,7 +135,7 @@ class References(Case):
 
     def test_the_first_actor_is_the_example(self) -> None:
         quoted, = blocks("docs/start/first-actor.md", "cpp")
-        self.assertIn(quoted, (TOP / "examples/replicated_counter/counter.cpp").read_text())
+        self.assertEqual(quoted, (TOP / "examples/replicated_counter/counter.cpp").read_text())
 
     def test_the_first_test_is_the_example(self) -> None:
         self.assertEqual(blocks("docs/start/first-test.md", "cpp")[0],
@@ -151,15 +150,12 @@ class References(Case):
         source = (TOP / "tests/scripted/batches_test.cpp").read_text()
         self.assertIn(" ".join(blocks("docs/develop/batches.md", "cpp")[1].split()), " ".join(source.split()))
 
-    def test_the_readme_and_the_first_peer_quote_the_compiled_example(self) -> None:
+    def test_the_readme_and_the_first_peer_show_the_whole_example(self) -> None:
         source = (TOP / "examples/raft_peer/peer.cpp").read_text()
-        self.assertLess(len(source.splitlines()), 60)
+        self.assertLessEqual(len(source.splitlines()), 25)
+        self.assertNotRegex(source, "cast|compat::")
         for page in ("README.md", "docs/start/first-peer.md"):
-            with self.subTest(page):
-                quoted = blocks(page, "cpp")[0]
-                self.assertIn(textwrap.indent(quoted, "  "), source)
-                for word in ("Make", "Start", "ApplyMsg"):
-                    self.assertIn(f"// {word}", quoted)
+            self.assertEqual(blocks(page, "cpp")[0], source, page)
 
     def test_the_maps_of_the_code_name_members_that_exist(self) -> None:
         sources = [path.read_text() for folder in ("actors", "app", "include", "persistence")
