@@ -164,7 +164,7 @@ void applier_core::pass_time(const entries& batch) {
   for (timed_ = std::max(timed_, batch.batches().front().first().before()); timed_ < next;) {
     const auto& stamped = batch.batch_of(timed_.next());
     if ((*stamped.begin()).kind != entry_kind::id_floor)
-      fire_timers(*machine_, *agenda_, at_level({timed_.next(), stamped.term(), stamped.leader_time(), 0, {}}, level_));
+      fire_timers(*machine_, *agenda_, at_level({timed_.next(), stamped.term(), stamped.leader_time(), {}}, level_));
     timed_ = stamped.last();
   }
 }
@@ -248,7 +248,7 @@ const entry_batch& applier_core::batch_of(const entry_view& entry) const {
 
 command applier_core::place_of(const entry_view& entry) const {
   const auto& batch = batch_of(entry);
-  return at_level({entry.index, batch.term(), batch.leader_time(), 0, {}}, level_);
+  return at_level({entry.index, batch.term(), batch.leader_time(), {}}, level_);
 }
 
 void applier_core::note_mark(const entry_view& entry) {

@@ -129,7 +129,7 @@ void speculative_state::evaluate(const entry_view& entry, const evaluate_entries
 }
 
 command speculative_state::reach(const entry_view& entry, term_number term, std::int64_t time) {
-  const auto one = at_level({entry.index, term, time, 0, entry.content, {}, false}, level_);
+  const auto one = at_level({entry.index, term, time, entry.content, {}, false}, level_);
   if (auto* its_agenda = fork_->effects_and_timers())
     fire_timers(*fork_, *its_agenda, one);
   return one;

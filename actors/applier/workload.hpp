@@ -58,8 +58,7 @@ public:
           ++who;
         const bool is_awaited = who < waiting_.size() && entry.index >= waiting_[who].first;
         if (entry.kind == entry_kind::command)
-          add({entry.index, batch.term(), batch.leader_time(), 0, entry.content},
-              is_awaited ? &waiting_[who] : nullptr);
+          add({entry.index, batch.term(), batch.leader_time(), entry.content}, is_awaited ? &waiting_[who] : nullptr);
         else if (!is_skipped(entry))
           add(entry);
       }

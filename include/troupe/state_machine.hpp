@@ -22,11 +22,11 @@ class agenda;
 class evaluation_watch;
 
 /// A committed command with what Raft knows about it. Equal on every replica, except for `is_awaited`.
+/// A node's repeated commands never reach the state machine.
 struct command {
   log_index index;
   term_number term;
   std::int64_t leader_time; ///< Log time, microseconds; see `entry_batch::leader_time`.
-  std::uint64_t session;    ///< Always 0. A node's repeated commands never reach the state machine.
   std::string_view content; ///< Valid during the call only.
   /// The feature level at this place in the log. It is 1 before the first `level` entry, and never 0.
   feature_level level = 1;

@@ -30,7 +30,7 @@ inline std::shared_ptr<const answer_list> carried_out(const request_batcher::sub
       store_at(at).query((*entry).content, *answers);
     } else {
       const auto one =
-          command{log_index{batch.number * 1'000'000 + at}, term_number{1}, log_time, 0, (*entry).content, level};
+          command{log_index{batch.number * 1'000'000 + at}, term_number{1}, log_time, (*entry).content, level};
       answer_list own; // A store applies nothing while its list is full.
       (void)store_at(at).apply({&one, 1}, own);
       answers->add(own.bytes);

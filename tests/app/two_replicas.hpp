@@ -55,7 +55,7 @@ struct two_replicas {
   }
   /// Applies the entry `index` to one of them.
   std::string apply_to(kv::store& store, std::string_view content, bool is_awaited) const {
-    const command entry{log_index{index}, term_number{1}, time, 0, content, level, is_awaited};
+    const command entry{log_index{index}, term_number{1}, time, content, level, is_awaited};
     answer_list answers;
     REQUIRE(store.apply({&entry, 1}, answers) == 1);
     return std::move(answers.bytes);

@@ -102,7 +102,7 @@ double in_store(const row& what, std::size_t count) {
     kv::append_opcode(content, kv::opcode::call);
     const std::vector<std::string_view> arguments{all.begin(), all.end()};
     commands::append_call(content, {}, arguments);
-    const command one{log_index{index}, term_number{1}, 0, 0, content};
+    const command one{log_index{index}, term_number{1}, 0, content};
     static_cast<void>(machine.apply({&one, 1}, answers));
     if (answers.bytes.starts_with('-')) {
       std::fprintf(stderr, "memory_bench: the store says %s", answers.bytes.c_str());

@@ -52,7 +52,7 @@ pace carry_out(kv::store& machine, const std::vector<std::string>& contents) {
     if (kv::is_read(static_cast<kv::opcode>(content.front())))
       machine.query(content, answers);
     else {
-      const command one{log_index{1}, term_number{1}, 0, 0, content};
+      const command one{log_index{1}, term_number{1}, 0, content};
       static_cast<void>(machine.apply({&one, 1}, answers));
     }
     found.longest_us = std::max(found.longest_us, since(start) * 1e6);

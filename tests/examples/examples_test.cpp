@@ -377,7 +377,7 @@ TEST_CASE_FIXTURE(three_processes, "Bad or nondeterministic SQL fails alone, and
   sql_machine machine{root + "/one"};
   const auto run = [](sql_machine& on, std::string_view sql, bool is_read = false) {
     answer_list answers;
-    const command one{{}, {}, 0, 0, sql};
+    const command one{{}, {}, 0, sql};
     is_read ? on.query(sql, answers) : static_cast<void>(on.apply({&one, 1}, answers));
     return answers.bytes;
   };

@@ -233,7 +233,7 @@ public:
     std::string all;
     for (const auto& each : entries) {
       all += static_cast<char>(each.size()) + each;
-      const command one{log_index{++index_}, term_number{1}, 1'700'000'000'000'000, 0, each};
+      const command one{log_index{++index_}, term_number{1}, 1'700'000'000'000'000, each};
       answer_list answers;
       static_cast<void>(machine_.apply({&one, 1}, answers));
     }

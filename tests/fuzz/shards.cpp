@@ -40,7 +40,7 @@ host host_of(peer_id node) {
 
 /// Returns nothing for an entry that would stop the node.
 std::optional<std::string> answer_of(host& replica, std::string_view content) try {
-  const command entry{log_index{1}, term_number{1}, 1, 0, content};
+  const command entry{log_index{1}, term_number{1}, 1, content};
   answer_list answers;
   TROUPE_ASSERT(replica.apply({&entry, 1}, answers) == 1 && answers.count() == 1, "one entry, one answer");
   return answers.bytes;

@@ -103,7 +103,7 @@ public:
     time_ += step_;
   }
   std::string apply(kv::store& machine, std::string_view content) const try {
-    const command one{log_index{index_}, term_number{1}, time_, 0, content, level_};
+    const command one{log_index{index_}, term_number{1}, time_, content, level_};
     answer_list answers;
     TROUPE_ASSERT(machine.apply({&one, 1}, answers) == 1 && answers.count() == 1, "one entry, one answer");
     return answers.bytes;

@@ -73,7 +73,7 @@ bool layout_fits() try {
 }
 
 std::string apply_to(state_machine& machine, const std::string& content) {
-  const command one{log_index{7}, {}, 0, 0, content};
+  const command one{log_index{7}, {}, 0, content};
   answer_list answers;
   static_cast<void>(machine.apply({&one, 1}, answers));
   return answers.bytes;
@@ -304,7 +304,7 @@ TEST_CASE("An exception names its place and the way back, and a mended program p
 
   job_machine machine;
   apply_to(machine, job_machine::encode(put_job{"poison"}));
-  CHECK_THROWS_WITH(switch_versions(machine, 1, at_level({log_index{8}, {}, 0, 0, {}}, with_version(3, 2))),
+  CHECK_THROWS_WITH(switch_versions(machine, 1, at_level({log_index{8}, {}, 0, {}}, with_version(3, 2))),
                     Contains("conversion to program version 2 at entry 8 has thrown: a poisoned job"));
 }
 

@@ -39,7 +39,7 @@ public:
         ? kv::make_shard_factory({{}, [this]() -> commands::script_engine& { return *engine_; }})->make(id)
         : std::make_shared<kv::store>(kv::store_listeners{{}, false, engine_});
     leader->load(*(is_for_shard ? shard(id) : store).save());
-    const command request{log_index{number * 1'000'000}, term_number{1}, 0, 0, content, core.node().level};
+    const command request{log_index{number * 1'000'000}, term_number{1}, 0, content, core.node().level};
     entry_block_builder effects;
     effects.add(entry_kind::command, leader->evaluate(request, {std::chrono::seconds{20}, 40 << 20}).content);
     block = effects.take();

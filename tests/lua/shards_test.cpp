@@ -21,7 +21,7 @@ struct sharded_gateway : sharded_mode, scripted_gateway {
     evaluation_limits limits{std::chrono::seconds{20}, 40 << 20};
     limits.mark = request_mark::missing;
     const auto content = lists.rbegin()->second.front().content.view();
-    return fresh->evaluate({log_index{1}, term_number{1}, 0, 0, content, core.node().level}, limits).wants_mark;
+    return fresh->evaluate({log_index{1}, term_number{1}, 0, content, core.node().level}, limits).wants_mark;
   }
 
   /// Runs a command, and lets the node learn what has changed in group 0.

@@ -37,7 +37,7 @@ struct replicas {
       : level{at}, cache_bytes{room}, gauge{std::move(gauge)} {}
 
   [[nodiscard]] command next(std::string_view content) const {
-    return {log_index{leader.last_index() + 1}, term_number{1}, log_time, 0, content, level};
+    return {log_index{leader.last_index() + 1}, term_number{1}, log_time, content, level};
   }
 
   std::string apply(const std::string& content) {

@@ -23,7 +23,7 @@ inline std::optional<std::string> play_ended_sessions(std::uint64_t seed) {
   std::int64_t offset = 0;
   std::vector<std::int64_t> ends;
   const auto next = [&](std::string_view content) {
-    return command{index = index.next(), term_number{1}, log_time * 1000, 0, content, 2};
+    return command{index = index.next(), term_number{1}, log_time * 1000, content, 2};
   };
   for (int step = 0; step < 300; ++step) {
     log_time += static_cast<std::int64_t>(draw() % minute);

@@ -32,7 +32,7 @@ inline std::optional<std::string> play_unawaited_replica(std::uint64_t seed) {
     kv::append_opcode(content, kv::opcode::exec);
     commands::append_transaction(content, false, {}, queued);
     for (auto* store : {&replying, &other}) {
-      const command entry{log_index{index}, term_number{1}, 0, 0, content, highest_feature_level, store == &replying};
+      const command entry{log_index{index}, term_number{1}, 0, content, highest_feature_level, store == &replying};
       answer_list answers;
       static_cast<void>(store->apply({&entry, 1}, answers));
     }

@@ -45,7 +45,7 @@ public:
       std::string request;
       commands::append_request(request, "default");
       request += entry;
-      const command next{log_index{two.index + 1}, term_number{1}, two.time, 0, request, two.level};
+      const command next{log_index{two.index + 1}, term_number{1}, two.time, request, two.level};
       const auto fork = two.replying.fork();
       auto account = account_of(two.replying);
       if (is_shard_)

@@ -18,7 +18,7 @@ using line = std::vector<std::string>;
 struct limited_store {
   std::string apply(const std::string& content) {
     answer_list answers;
-    const command one{log_index{store.last_index() + 1}, term_number{1}, 1'000'000, 0, content, 4};
+    const command one{log_index{store.last_index() + 1}, term_number{1}, 1'000'000, content, 4};
     REQUIRE(store.apply({&one, 1}, answers) == 1);
     return answers.bytes;
   }

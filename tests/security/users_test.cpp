@@ -44,7 +44,7 @@ struct gateway_with_users : resp::fake_gateway {
   }
 
   void apply_elsewhere(const std::string& entry) {
-    const command one{log_index{store.last_index() + 1}, term_number{1}, 0, 0, entry, highest_feature_level};
+    const command one{log_index{store.last_index() + 1}, term_number{1}, 0, entry, highest_feature_level};
     answer_list answers;
     REQUIRE(store.apply({&one, 1}, answers) == 1);
   }

@@ -37,7 +37,7 @@ public:
     std::string entry;
     put_entry_header(entry, header, {peer_id{1}, 1, number != 0 ? number : ++last_number_, 1});
     entry += content;
-    const command one{log_index{++index_}, {}, 0, 0, entry};
+    const command one{log_index{++index_}, {}, 0, entry};
     answer_list answers;
     REQUIRE(machine.apply({&one, 1}, answers) == 1);
     return answers.bytes;

@@ -61,7 +61,7 @@ struct group {
       machine.query(query += content, answers);
     } else {
       log.push_back(entry(header, content));
-      const command one{log_index{log.size()}, {}, 0, 0, log.back()};
+      const command one{log_index{log.size()}, {}, 0, log.back()};
       static_cast<void>(machine.apply({&one, 1}, answers));
     }
     return answers.bytes.substr(1);
@@ -156,11 +156,11 @@ TEST_CASE_FIXTURE(two_groups, "A shard's level rises with a command, and never f
   CHECK(first.write("a", 2) == "a2");
   first.send({operation_kind::client, 0, 7, 3}, "of another epoch");
   const auto request = first.entry({operation_kind::client, 0, 1, 3}, "request");
-  CHECK(first.machine.fork()->evaluate({{}, {}, 0, 0, request}, {{}, 100}).content.ends_with("@3"));
+  CHECK(first.machine.fork()->evaluate({{}, {}, 0, request}, {{}, 100}).content.ends_with("@3"));
   CHECK(first.write("b", 2) == "a2b2");
   CHECK(first.write("c", 3) == "a2b2c3");
   const auto late = first.entry({operation_kind::client, 0, 1, 2}, "request");
-  CHECK(first.machine.fork()->evaluate({{}, {}, 0, 0, late}, {{}, 100}).content.ends_with("@3"));
+  CHECK(first.machine.fork()->evaluate({{}, {}, 0, late}, {{}, 100}).content.ends_with("@3"));
   first.restart();
   CHECK(first.write("d", 2) == "a2b2c3d3");
   CHECK_THROWS_WITH(first.write("e", highest_feature_level + 1), doctest::Contains("Run a newer release"));

@@ -38,7 +38,7 @@ struct replica {
     std::string entry;
     put_entry_header(entry, header, by);
     entry += content;
-    const command one{log_index{++index}, {}, 0, 0, entry, 2, is_awaited};
+    const command one{log_index{++index}, {}, 0, entry, 2, is_awaited};
     answer_list answers;
     REQUIRE(machine.apply({&one, 1}, answers) == 1);
     return answers.bytes;

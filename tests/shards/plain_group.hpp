@@ -57,7 +57,7 @@ struct group {
   }
   std::string apply(const operation_header& header, std::string_view content) {
     const auto bytes = entry(header, content);
-    const command one{log_index{entries}, {}, log_time, 0, bytes};
+    const command one{log_index{entries}, {}, log_time, bytes};
     answer_list answers;
     static_cast<void>(machine->apply({&one, 1}, answers));
     return answers.bytes.substr(1);

@@ -24,7 +24,7 @@ plain::group a_day_ahead(feature_level level = highest_feature_level) {
 int set_back(plain::group& ahead) {
   int entries = 0;
   for (; ahead.machine->time_offset() != day && entries < 9; ++entries)
-    ahead.machine->set_time_back({{}, {}, ahead.log_time, 0, {}}, day);
+    ahead.machine->set_time_back({{}, {}, ahead.log_time, {}}, day);
   return entries;
 }
 
@@ -90,7 +90,7 @@ TEST_CASE("A group that is ahead at level 2 sets its time back at level 3, befor
   REQUIRE(sends.size() == 1);
 
   auto ahead = a_day_ahead(2);
-  const command receipt{log_index{3}, {}, ahead.log_time, 0, first_entry(sends.front().block).content};
+  const command receipt{log_index{3}, {}, ahead.log_time, first_entry(sends.front().block).content};
   answer_list answers;
   static_cast<void>(ahead.machine->apply({&receipt, 1}, answers));
   REQUIRE(ahead.machine->time_offset().has_value());

@@ -64,7 +64,7 @@ public:
 
   /// A node applies a command as the next of its log; returns the answer.
   std::string apply(state_machine& node, const asked& what, std::uint64_t index) {
-    const command applied{log_index{index}, term_number{1}, 0, 0, what.content};
+    const command applied{log_index{index}, term_number{1}, 0, what.content};
     answer_list answers;
     CHECK(node.apply({&applied, 1}, answers) == 1);
     return std::string{answers.at(0)};

@@ -59,7 +59,7 @@ std::uint64_t hosted_shard::hash() const {
 command hosted_shard::next_command(std::int64_t time, std::string_view content) {
   time += time_offset();
   time_ = TROUPE_MUTANT(move_lowers_time) ? time : std::max(time_, time);
-  return at_level({log_index{++count_}, {}, time_, 0, content}, level_);
+  return at_level({log_index{++count_}, {}, time_, content}, level_);
 }
 
 void hosted_shard::set_level(versioned_level level) {
@@ -72,7 +72,7 @@ void hosted_shard::set_level(versioned_level level) {
 void hosted_shard::enter_level(versioned_level level) {
   const auto before = version_in(level_);
   set_level(level);
-  switch_versions(*machine_, before, at_level({log_index{count_}, {}, time_, 0, {}}, level_));
+  switch_versions(*machine_, before, at_level({log_index{count_}, {}, time_, {}}, level_));
   if (export_)
     export_->record_level(level_);
 }
@@ -118,7 +118,7 @@ bool hosted_shard::set_time_back(std::int64_t time) {
   if (offset <= machine_->time_offset().value_or(offset) + tolerance)
     return true;
   raise_level(feature::shard_time_set_back);
-  machine_->set_time_back(at_level({log_index{count_}, {}, time_, 0, {}}, level_), offset);
+  machine_->set_time_back(at_level({log_index{count_}, {}, time_, {}}, level_), offset);
   if (export_)
     export_->record_set_back(time);
   return time_offset() == offset;

@@ -96,7 +96,7 @@ private:
     kv::append_opcode(request, kv::opcode::call);
     commands::append_call(request, {},
                           std::vector<std::string_view>{"FUNCTION", "RESTORE", commands::function_dump({code})});
-    const command entry{mark.at.index.next(), mark.at.term, mark.time, 0, request};
+    const command entry{mark.at.index.next(), mark.at.term, mark.time, request};
     const evaluation_limits limits{std::chrono::seconds{10}, kv::script_catalog::most_bytes};
     apply(store.fork()->evaluate(entry, limits).content, "a library of functions (--keys-only leaves them out)");
     ++library_count;
@@ -119,7 +119,7 @@ private:
 
   void apply(std::string_view content, std::string_view about, feature_level level = 1) {
     mark.at.index = mark.at.index.next();
-    const command entry{mark.at.index, mark.at.term, mark.time, 0, content, level};
+    const command entry{mark.at.index, mark.at.term, mark.time, content, level};
     answer_list answers;
     static_cast<void>(store.apply({&entry, 1}, answers));
     if (const auto reply = users::read_answer(answers.at(0)).reply; reply.starts_with('-'))

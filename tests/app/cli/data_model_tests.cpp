@@ -20,7 +20,7 @@ public:
 
   std::string apply(operation_id id, const std::string& content) {
     time += static_cast<std::int64_t>(chance.below(chance.chance(90) ? 50'000 : 5'000'000));
-    const command entry{log_index{index += 1 + chance.below(2)}, term_number{1}, time, 0, content};
+    const command entry{log_index{index += 1 + chance.below(2)}, term_number{1}, time, content};
     answer_list answers;
     REQUIRE(store.apply({&entry, 1}, answers) == 1);
     oracle.applied(id, entry.index, time, answers.at(0));

@@ -145,7 +145,7 @@ TEST_CASE("subscriptions: a store asks for ticks until those of a restarted node
         due = next->unix_time;
   }}};
   const auto apply_entry = [&](const std::string& content) {
-    const command entry{log_index{store.last_index() + 1}, term_number{1}, 1'000'000, 0, content, 3};
+    const command entry{log_index{store.last_index() + 1}, term_number{1}, 1'000'000, content, 3};
     answer_list answers;
     REQUIRE(store.apply({&entry, 1}, answers) == 1);
     REQUIRE(answers.bytes == "+OK\r\n");

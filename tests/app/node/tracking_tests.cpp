@@ -203,7 +203,7 @@ TEST_CASE("An entry that says who wrote it is carried out as without that, and a
   kv::store store{{[&](const auto& each) { news.push_back(each); }}};
   const auto applied = [&store](std::uint64_t index, std::string_view content) {
     auto answers = answer_list{};
-    const auto one = command{log_index{index}, term_number{1}, 0, 0, content};
+    const auto one = command{log_index{index}, term_number{1}, 0, content};
     static_cast<void>(store.apply({&one, 1}, answers));
     return answers.bytes;
   };

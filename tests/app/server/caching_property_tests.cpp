@@ -237,7 +237,7 @@ private:
   }
 
   [[nodiscard]] command entry(std::size_t at) const {
-    return {log_index{at + 1}, term_number{1}, log_[at].second, 0, log_[at].first};
+    return {log_index{at + 1}, term_number{1}, log_[at].second, log_[at].first};
   }
 
   void catch_up(node& at, std::size_t entries) {

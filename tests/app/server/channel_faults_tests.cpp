@@ -161,7 +161,7 @@ private:
   }
 
   std::string apply_to(state_machine& store, std::size_t at) {
-    const command entry{log_index{at + 1}, term_number{1}, log_[at].first, 0, log_[at].second, 2};
+    const command entry{log_index{at + 1}, term_number{1}, log_[at].first, log_[at].second, 2};
     answer_list answers;
     static_cast<void>(store.apply({&entry, 1}, answers));
     return answers.bytes;

@@ -46,7 +46,7 @@ struct member_gateway : fake_gateway {
   /// Executes an entry that has come through another node, and that this node's replica has not applied.
   void apply_elsewhere(const std::string& content) {
     answer_list answers;
-    const command one{log_index{store.last_index() + 1}, term_number{1}, 0, 0, content};
+    const command one{log_index{store.last_index() + 1}, term_number{1}, 0, content};
     static_cast<void>(store.apply({&one, 1}, answers));
   }
 };

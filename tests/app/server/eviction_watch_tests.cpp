@@ -326,7 +326,7 @@ struct waiting_upload : evicting_leader {
   }
   void grant(const memory_limits& limits) { apply(commands::memory_entry(0, limits)); }
   std::string apply(const std::string& entry) {
-    const command one{log_index{store.last_index() + 1}, term_number{1}, unix_microseconds(), 0, entry, 3};
+    const command one{log_index{store.last_index() + 1}, term_number{1}, unix_microseconds(), entry, 3};
     answer_list replies;
     REQUIRE(store.apply({&one, 1}, replies) == 1);
     return replies.bytes;
@@ -464,8 +464,7 @@ TEST_CASE("Without eviction, a client's next command does not wait for an upload
 TEST_CASE("A request for room ends when the log's time is set back") {
   waiting_upload one;
   REQUIRE(one.figures().room_requests.size() == 1);
-  const command at{
-      log_index{one.store.last_index() + 1}, term_number{1}, one.unix_microseconds() - 60'000'000, 0, {}, 3};
+  const command at{log_index{one.store.last_index() + 1}, term_number{1}, one.unix_microseconds() - 60'000'000, {}, 3};
   one.store.set_time_back(at, 60'000'000);
   CHECK(one.figures().room_requests.empty());
 }

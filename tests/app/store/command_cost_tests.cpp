@@ -19,7 +19,7 @@ TEST_CASE("A read in the log runs only at the replica that replies") {
   CHECK(two.dropped == "$-1\r\n");
   CHECK(dump(two.replying) == dump(two.other));
   const auto unknown = as_read({"a-later-read"});
-  const command entry{log_index{two.index + 1}, term_number{1}, 1000, 0, unknown, 1, false};
+  const command entry{log_index{two.index + 1}, term_number{1}, 1000, unknown, 1, false};
   answer_list unused;
   CHECK_THROWS_AS(static_cast<void>(two.other.apply({&entry, 1}, unused)), commands::unknown_entry);
 }

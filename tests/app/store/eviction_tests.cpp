@@ -37,7 +37,7 @@ struct cache {
 
   std::string apply(const std::string& content, bool is_awaited = true) {
     answer_list answers;
-    command one{log_index{++index}, term_number{1}, 1000 * now, 0, content, 3};
+    command one{log_index{++index}, term_number{1}, 1000 * now, content, 3};
     one.is_awaited = is_awaited;
     static_cast<void>(store.apply({&one, 1}, answers));
     return answers.bytes;

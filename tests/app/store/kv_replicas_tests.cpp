@@ -13,7 +13,7 @@ namespace {
 
 std::string apply(store& to, std::uint64_t index, std::int64_t milliseconds, std::string_view content) {
   auto answers = answer_list{};
-  const auto one = command{log_index{index}, term_number{1}, milliseconds * 1000, 0, content};
+  const auto one = command{log_index{index}, term_number{1}, milliseconds * 1000, content};
   REQUIRE_EQ(to.apply({&one, 1}, answers), 1);
   return answers.bytes;
 }

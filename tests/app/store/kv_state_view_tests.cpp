@@ -58,7 +58,7 @@ TEST_CASE("Pictures and snapshots change nothing of what follows") {
       auto content = std::string(1, static_cast<char>(kv::opcode::call));
       commands::append_call(content, {}, std::vector<std::string_view>{words.begin(), words.end()});
       now += dice() % 60;
-      const command one{log_index{index}, term_number{1}, now * 1000, 0, content};
+      const command one{log_index{index}, term_number{1}, now * 1000, content};
       std::vector<std::string> told;
       for (auto* each : {&viewed, &plain, late.get()}) {
         answer_list answers;

@@ -17,7 +17,7 @@ void call(store& at, std::uint8_t database, const std::vector<std::string>& word
   header.database = database;
   commands::append_call(content, header, std::vector<std::string_view>{words.begin(), words.end()});
   answer_list answers;
-  const command entry{log_index{at.last_index() + 1}, term_number{1}, 0, 0, content, highest_feature_level};
+  const command entry{log_index{at.last_index() + 1}, term_number{1}, 0, content, highest_feature_level};
   static_cast<void>(at.apply({&entry, 1}, answers));
   REQUIRE_FALSE(answers.bytes.starts_with('-'));
 }

@@ -56,7 +56,7 @@ memory_limits limits_of(std::int64_t room) {
 
 std::string apply_to(state_machine& machine, std::uint64_t index, const std::string& content, feature_level level = 3) {
   answer_list answers;
-  const command one{log_index{index}, term_number{1}, 1'000'000, 0, content, level};
+  const command one{log_index{index}, term_number{1}, 1'000'000, content, level};
   REQUIRE(machine.apply({&one, 1}, answers) == 1);
   return answers.bytes;
 }
@@ -331,7 +331,7 @@ TEST_CASE("A store returns to the applier once it has copied much for a fork") {
   kv::store machine;
   apply_to(machine, 1, call(string_of("large", static_cast<std::int64_t>(allocation_meter::portion_bytes))));
   const auto content = call({"SETBIT", "large", "0", "1"});
-  const std::vector<command> two(2, command{log_index{2}, term_number{1}, 1'000'000, 0, content, 3});
+  const std::vector<command> two(2, command{log_index{2}, term_number{1}, 1'000'000, content, 3});
   const auto forked = machine.fork();
   answer_list answers;
   CHECK(machine.apply(two, answers) == 1);
@@ -442,7 +442,7 @@ TEST_CASE("A tip copies one large string within an entry, if memory is spare") {
   apply_to(store, 3, commands::memory_entry(0, limits_of(kib * kib * kib)));
   const auto change = [&](const std::string& second) {
     const auto content = transaction({{"SETBIT", "a", "0", "1"}, {"SETBIT", second, "0", "1"}, {"SET", "k", "v"}});
-    const command one{log_index{4}, term_number{1}, 1'000'000, 0, content, 3};
+    const command one{log_index{4}, term_number{1}, 1'000'000, content, 3};
     answer_list answers;
     static_cast<void>(store.fork()->apply({&one, 1}, answers));
     return answers.bytes;
@@ -463,7 +463,7 @@ TEST_CASE("A tip gives up a command that would copy much of a collection") {
   const auto removal = call({"LREM", "list", "0", "gone"});
   const auto speculative = one.store.fork();
   CHECK(apply_to(*speculative, one.index + 1, call({"LSET", "list", "1", "x"})) == "+OK\r\n");
-  const command large{log_index{one.index + 2}, term_number{1}, 1'000'000, 0, removal, 3};
+  const command large{log_index{one.index + 2}, term_number{1}, 1'000'000, removal, 3};
   answer_list answers;
   CHECK_THROWS_AS(static_cast<void>(speculative->apply({&large, 1}, answers)), fork_abandoned);
   one.watch("list");

@@ -20,7 +20,7 @@ struct timed_store {
     std::string content;
     kv::append_opcode(content, kv::opcode::call);
     commands::append_call(content, {}, std::vector<std::string_view>{words.begin(), words.end()});
-    troupe::command entry{log_index{++index}, term_number{1}, 1000 * now, 0, content};
+    troupe::command entry{log_index{++index}, term_number{1}, 1000 * now, content};
     entry.level = level;
     answer_list answers;
     REQUIRE(store.apply({&entry, 1}, answers) == 1);

@@ -22,7 +22,7 @@ TEST_CASE("a large store does the same with commands that come together as with 
   std::vector<command> all;
   all.reserve(contents.size());
   for (const auto& content : contents)
-    all.push_back({log_index{all.size() + 1}, term_number{1}, 0, 0, content});
+    all.push_back({log_index{all.size() + 1}, term_number{1}, 0, content});
 
   kv::store together;
   kv::store single;

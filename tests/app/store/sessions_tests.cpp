@@ -40,7 +40,7 @@ bool is_error(const std::string& reply, std::string_view code, std::string_view 
 
 struct replica {
   command next(std::string_view content = {}) {
-    command made{index = index.next(), term_number{1}, now * 1000, 0, content, level};
+    command made{index = index.next(), term_number{1}, now * 1000, content, level};
     made.is_awaited = is_awaited;
     return made;
   }

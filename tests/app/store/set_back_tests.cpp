@@ -18,7 +18,7 @@ std::string call_of(const std::vector<std::string_view>& words) {
 
 struct replica {
   command next(std::string_view content = {}) {
-    return {index = index.next(), term_number{1}, log_ms * 1000, 0, content, level};
+    return {index = index.next(), term_number{1}, log_ms * 1000, content, level};
   }
   std::string apply(const std::string& content) {
     answer_list answers;

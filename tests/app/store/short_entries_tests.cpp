@@ -88,7 +88,7 @@ TEST_CASE("a log of release 0.2 replays to the replies and the state hash that i
   std::uint64_t replies = 0;
   for (std::int64_t index = 1; index <= 20'000; ++index) {
     const auto content = log.next();
-    const command entry{log_index{static_cast<std::uint64_t>(index)}, term_number{1}, 1000 * index, 0, content};
+    const command entry{log_index{static_cast<std::uint64_t>(index)}, term_number{1}, 1000 * index, content};
     answer_list answers;
     REQUIRE(store.apply({&entry, 1}, answers) == 1);
     for (const auto byte : answers.bytes + std::to_string(store.state_hash().value_or(0)))

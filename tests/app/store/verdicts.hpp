@@ -57,7 +57,7 @@ private:
       const auto form = i == 0 ? "dump x%2" : i == 1 ? "copy x0 x2 replace" : any_form();
       const auto content = static_cast<char>(kv::opcode::call) + call_of(form);
       now_ += random_() % 4 == 0 ? 1 : 0;
-      const command entry{log_index{++index_}, term_number{1}, now_ * 1000, 0, content, level};
+      const command entry{log_index{++index_}, term_number{1}, now_ * 1000, content, level};
       answer_list answers;
       static_cast<void>(store.apply({&entry, 1}, answers));
       replies = replies * 31 + kv::key_hash(answers.bytes);

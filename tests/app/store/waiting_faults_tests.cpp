@@ -101,7 +101,7 @@ private:
 
   std::string apply(const std::string& content) {
     auto answers = answer_list{};
-    const auto one = command{log_index{++index_}, term_number{1}, now_ * 1000, 0, content};
+    const auto one = command{log_index{++index_}, term_number{1}, now_ * 1000, content};
     static_cast<void>(store_->apply({&one, 1}, answers));
     return answers.bytes;
   }

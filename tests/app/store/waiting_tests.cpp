@@ -49,7 +49,7 @@ struct replica {
 
   std::string apply(const std::string& content) {
     auto answers = answer_list{};
-    const auto one = command{log_index{++index}, term_number{1}, now * 1000, 0, content};
+    const auto one = command{log_index{++index}, term_number{1}, now * 1000, content};
     (void)store.apply({&one, 1}, answers);
     REQUIRE_EQ(answers.count(), 1);
     return answers.bytes;

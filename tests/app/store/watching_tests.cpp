@@ -20,7 +20,7 @@ using watch_list = std::vector<commands::watched_key>;
 
 struct watched_store {
   std::string apply(std::string_view content, state_machine& to) const {
-    const troupe::command entry{log_index{index}, term_number{1}, 1000 * now, 0, content, 3};
+    const troupe::command entry{log_index{index}, term_number{1}, 1000 * now, content, 3};
     answer_list answers;
     REQUIRE(to.apply({&entry, 1}, answers) == 1);
     return answers.bytes;
@@ -215,7 +215,7 @@ TEST_CASE("WATCH: a row lapses after an hour, also if the time was set back") {
   const auto empty_hash = at.machine.state_hash();
   const auto watched = at.watch("k");
   CHECK((at.machine.state_hash() != empty_hash));
-  at.machine.set_time_back({log_index{++at.index}, term_number{1}, 1000 * at.now, 0, {}, 3}, 500'000'000);
+  at.machine.set_time_back({log_index{++at.index}, term_number{1}, 1000 * at.now, {}, 3}, 500'000'000);
   at.now += 3'600'000;
   at.run("DEL o");
   CHECK(at.rows() == 1);

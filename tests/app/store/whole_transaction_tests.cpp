@@ -164,7 +164,7 @@ TEST_CASE("A transaction of plain deletions runs in a full store, however much a
 TEST_CASE("A node's own memory does not enter the verdict, and its error says that the writes have run") {
   kv::store tight{{{}, false, nullptr, kv::store_listeners::whole, [](shortage) { return std::uint64_t{0}; }}};
   const auto content = as_transaction({{"setrange", "k", "3000000", "x"}, {"get", "k"}, {"keys", "k"}, {"del", "k"}});
-  const command entry{log_index{1}, term_number{1}, 1000, 0, content, highest_feature_level, true};
+  const command entry{log_index{1}, term_number{1}, 1000, content, highest_feature_level, true};
   answer_list answers;
   REQUIRE(tight.apply({&entry, 1}, answers) == 1);
   CHECK(answers.bytes
