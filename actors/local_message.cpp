@@ -1,4 +1,4 @@
-// Part of the seam: what troupe/local_message.hpp needs of the library.
+// Part of the seam: what troupe/detail/local_message.hpp needs of the library.
 #include "troupe/compat.hpp"
 
 #ifndef TROUPE_CAF_1

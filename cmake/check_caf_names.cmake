@@ -12,7 +12,7 @@ endif()
 
 set(folders include messages persistence actors stage app/health app/http examples tests/bench tests/embedding
             tests/library tests/links tests/loop tests/scripted tests/shards tests/stories tests/support)
-set(exempt "/seam/|^include/troupe/(compat|local_message|remote_fields)\\.hpp$|^actors/local_message\\.cpp$|^examples/caf_1_")
+set(exempt "/seam/|^include/troupe/(compat|detail/local_message|remote_fields)\\.hpp$|^actors/local_message\\.cpp$|^examples/caf_1_")
 
 set(version_tests "CAF_(MAJOR_|MINOR_)?VERSION" "TROUPE_CAF_1" "CAF_ENABLE_TYPE_ID_CHECKS")
 set(only_0_17
@@ -35,7 +35,7 @@ macro(offend text)
   math(EXPR offences "${offences} + 1")
 endmacro()
 
-file(READ ${ROOT}/include/troupe/seam/message_numbers.hpp numbered)
+file(READ ${ROOT}/include/troupe/detail/seam/message_numbers.hpp numbered)
 foreach(folder ${folders})
   file(GLOB_RECURSE files RELATIVE ${ROOT} ${ROOT}/${folder}/*.hpp ${ROOT}/${folder}/*.cpp)
   list(FILTER files EXCLUDE REGEX "${exempt}")
@@ -54,7 +54,7 @@ foreach(folder ${folders})
     list(TRANSFORM messages REPLACE ".*\\(" "")
     foreach(name ${messages})
       if(NOT numbered MATCHES "[\" ]${name} ")
-        offend("${file}: add ${name} to include/troupe/seam/message_numbers.hpp")
+        offend("${file}: add ${name} to include/troupe/detail/seam/message_numbers.hpp")
       endif()
     endforeach()
   endforeach()

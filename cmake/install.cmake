@@ -33,19 +33,19 @@ if(TARGET troupe_http_library)
   strip_installed(library ${CMAKE_INSTALL_LIBDIR} troupe_http_library)
 endif()
 
-set(stage_headers call_order.hpp history.hpp linearizability.hpp scripted_cluster.hpp stage.hpp workload.hpp)
+set(stage_headers history.hpp linearizability.hpp scripted_cluster.hpp stage.hpp workload.hpp)
 set(headers ${CMAKE_INSTALL_INCLUDEDIR}/troupe)
 file(GLOB library_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/troupe/*.hpp)
 list(TRANSFORM stage_headers PREPEND ${PROJECT_SOURCE_DIR}/include/troupe/)
 list(REMOVE_ITEM library_headers ${stage_headers})
 install(FILES ${library_headers} DESTINATION ${headers} COMPONENT library)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/troupe/seam DESTINATION ${headers} COMPONENT library
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/troupe/detail DESTINATION ${headers} COMPONENT library
         FILES_MATCHING PATTERN "*.hpp")
 install(FILES ${stage_headers} DESTINATION ${headers} COMPONENT stage)
 
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/troupe-config.cmake.in
                               ${PROJECT_BINARY_DIR}/package/troupe-config.cmake INSTALL_DESTINATION ${package_dir})
-# Programs written for an earlier release still build: tests/released checks that.
+# Programs written for the last release still build: tests/released checks that.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/package/troupe-config-version.cmake
                                  COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/package/troupe-config.cmake

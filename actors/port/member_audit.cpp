@@ -1,5 +1,5 @@
-// The parts of troupe/member_audit.hpp and member_tally.hpp that do not depend on the audited types.
-#include "troupe/member_audit.hpp"
+// The parts of troupe/detail/member_audit.hpp and member_tally.hpp that do not depend on the audited types.
+#include "troupe/detail/member_audit.hpp"
 
 #include "actors/port/type_name.hpp"
 

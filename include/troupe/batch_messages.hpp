@@ -3,7 +3,7 @@
 /// docs/develop/batches.md has an example.
 #pragma once
 
-#include "troupe/progress_mark.hpp"
+#include "troupe/detail/progress_mark.hpp"
 #include "troupe/raft_messages.hpp"
 #include "troupe/shared_bytes.hpp"
 #include "troupe/types.hpp"

@@ -64,9 +64,9 @@ template <class... Values>
 // CAF 1.1.0 defines CAF_VERSION as 0100, so that number tells only the older versions apart.
 #if defined(CAF_VERSION_MAJOR) && CAF_VERSION_MAJOR == 1 && CAF_VERSION_MINOR == 1
 #define TROUPE_CAF_1
-#include "troupe/seam/caf_1.hpp"
+#include "troupe/detail/seam/caf_1.hpp"
 #elif !defined(CAF_VERSION_MAJOR) && CAF_VERSION / 100 == 17
-#include "troupe/seam/caf_0_17.hpp"
+#include "troupe/detail/seam/caf_0_17.hpp"
 #else
 #error "Troupe needs CAF 0.17 or 1.1"
 #endif

@@ -10,7 +10,7 @@
 /// Link to `troupe::stage`, and call `linearize`. Only the verdict `yes` is a pass. examples/kv_service has a model.
 #pragma once
 
-#include "troupe/call_order.hpp"
+#include "troupe/detail/call_order.hpp"
 
 #include <concepts>
 #include <functional>

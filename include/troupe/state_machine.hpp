@@ -3,8 +3,8 @@
 #pragma once
 
 #include "troupe/assert.hpp"
+#include "troupe/detail/progress_mark.hpp"
 #include "troupe/entry.hpp"
-#include "troupe/progress_mark.hpp"
 #include "troupe/shared_bytes.hpp"
 #include "troupe/types.hpp"
 

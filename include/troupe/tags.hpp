@@ -2,7 +2,7 @@
 /// Tags: the names under which the log stores a replicated actor's message types.
 #pragma once
 
-#include "troupe/inspection.hpp"
+#include "troupe/detail/inspection.hpp"
 #include "troupe/raft_messages.hpp"
 
 #include <algorithm>

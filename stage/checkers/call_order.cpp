@@ -1,4 +1,4 @@
-#include "troupe/call_order.hpp"
+#include "troupe/detail/call_order.hpp"
 
 #include "troupe/assert.hpp"
 

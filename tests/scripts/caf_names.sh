@@ -6,8 +6,8 @@ check=$1/cmake/check_caf_names.cmake
 cmake -P "$check"
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
-mkdir -p "$scratch"/{include/troupe/seam,actors/seam}
-echo '" listed "' >"$scratch/include/troupe/seam/message_numbers.hpp"
+mkdir -p "$scratch"/{include/troupe/detail/seam,actors/seam}
+echo '" listed "' >"$scratch/include/troupe/detail/seam/message_numbers.hpp"
 
 # expect found|passed FILE LINE
 expect() {

@@ -2,7 +2,7 @@
 /// Lets a test build with both versions of CAF, and skips one that cannot run with CAF 1.1.
 #pragma once
 
-#include "troupe/inspection.hpp"
+#include "troupe/detail/inspection.hpp"
 
 #include <doctest/doctest.h>
 

@@ -9,7 +9,7 @@
 ///     structs, tuples, arrays     the fields in order
 #pragma once
 
-#include "troupe/object_form.hpp"
+#include "troupe/detail/object_form.hpp"
 
 #include <algorithm>
 #include <bit>

@@ -4,9 +4,9 @@
 /// The audit runs each `inspect` on a sample, and counts the members that are passed. It accepts whatever is unclear.
 #pragma once
 
-#include "troupe/inspection.hpp"
-#include "troupe/member_count.hpp"
-#include "troupe/member_tally.hpp"
+#include "troupe/detail/inspection.hpp"
+#include "troupe/detail/member_count.hpp"
+#include "troupe/detail/member_tally.hpp"
 #include "troupe/omit.hpp"
 
 #include <set>

@@ -2,8 +2,8 @@
 /// Describes the types that an `inspect` passes, so that a snapshot or a message is never read as other types.
 #pragma once
 
+#include "troupe/detail/inspection.hpp"
 #include "troupe/entry.hpp"
-#include "troupe/inspection.hpp"
 
 #include <caf/allowed_unsafe_message_type.hpp>
 

@@ -2,8 +2,8 @@
 /// The public seam for CAF 0.17. caf_1.hpp has the same names. Include troupe/compat.hpp instead of either.
 #pragma once
 
-#include "troupe/local_message.hpp"
-#include "troupe/seam/stored_error.hpp"
+#include "troupe/detail/local_message.hpp"
+#include "troupe/detail/seam/stored_error.hpp"
 
 #include <caf/all.hpp>
 

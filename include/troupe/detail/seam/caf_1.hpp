@@ -2,8 +2,8 @@
 /// The public seam for CAF 1.1. caf_0_17.hpp has the same names, and explains them.
 #pragma once
 
-#include "troupe/seam/message_numbers.hpp"
-#include "troupe/seam/stored_error.hpp"
+#include "troupe/detail/seam/message_numbers.hpp"
+#include "troupe/detail/seam/stored_error.hpp"
 
 #include <caf/all.hpp>
 
