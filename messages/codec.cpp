@@ -15,19 +15,18 @@
 //   forward         number u64 | operation u8 | count u32 | checksum u32 | size u32
 //   forward_reply   number u64 | offset u32 | refused u8 | count u32 | per answer: end u32 | the answers' bytes
 //
-// `encode_with_times` adds these behind the head, unless all of them are zero:
+// These times follow the head, unless all of them are zero:
 //
 //   vote_reply      wall i64
 //   append_entries  confirmed u64 | log time i64 | clock error i64 | lease in nanoseconds u32, unless zero
 //   append_reply    stamp u64 | wall i64 | lease in nanoseconds u32, unless zero
 //
-// `encode_with_applied` also adds `applied u64` to an append_reply, before its times, if that index is known.
+// An append_reply has `applied u64` before its times, if that index is known.
 //
 // Only append_entries, install_snapshot and forward have a tail.
 #include "troupe/message_codec.hpp"
 
 #include "messages/envelope_codec.hpp"
-#include "messages/link_codec.hpp"
 #include "messages/wire.hpp"
 #include "troupe/assert.hpp"
 #include "troupe/peer_options.hpp"
@@ -104,6 +103,14 @@ bool is_time(std::int64_t time) {
 void put_lease(wire_writer& out, duration lease) {
   if (lease > duration::zero())
     out.put(static_cast<std::uint32_t>(std::min(lease, longest_read_lease) / std::chrono::nanoseconds{1}));
+}
+
+void put_times(wire_writer& out, const leader_times& times) {
+  if (times == leader_times{})
+    return;
+  put_time(out.put(times.confirmed), times.log_time);
+  put_time(out, times.clock_error);
+  put_lease(out, times.lease);
 }
 
 void put_times(wire_writer& out, const follower_times& times) {
@@ -339,7 +346,10 @@ encoded_message encode(const request_vote& m) {
 
 encoded_message encode(const vote_reply& m) {
   auto message = begin_message(message_type::vote_reply, m.about);
-  wire_writer{message.head}.put(m.round).flag(m.pre_vote).flag(m.granted);
+  wire_writer out{message.head};
+  out.put(m.round).flag(m.pre_vote).flag(m.granted);
+  if (m.wall_time != 0)
+    put_time(out, m.wall_time);
   return message;
 }
 
@@ -357,6 +367,7 @@ encoded_message encode(const append_entries& m) {
     out.put(std::bit_cast<std::uint64_t>(batch.leader_time())).put(batch.checksum()).put(size_of(batch.payload()));
     message.tail.push_back(batch.payload());
   }
+  put_times(out, m.times);
   return message;
 }
 
@@ -367,6 +378,9 @@ encoded_message encode(const append_reply& m) {
   out.put(m.match.value()).put(m.last.value());
   put_position(out, m.conflict);
   out.flag(m.is_full).put(m.lost);
+  if (m.applied)
+    out.put(m.applied->value());
+  put_times(out, m.times);
   return message;
 }
 
@@ -416,39 +430,6 @@ encoded_message encode(const forward_reply& m) {
   for (const auto end : m.ends)
     out.put(end);
   message.head += m.answers;
-  return message;
-}
-
-encoded_message encode_with_times(const vote_reply& m) {
-  auto message = encode(m);
-  if (wire_writer out{message.head}; m.wall_time != 0)
-    put_time(out, m.wall_time);
-  return message;
-}
-
-encoded_message encode_with_times(const append_entries& m) {
-  auto message = encode(m);
-  if (wire_writer out{message.head}; m.times != leader_times{}) {
-    put_time(out.put(m.times.confirmed), m.times.log_time);
-    put_time(out, m.times.clock_error);
-    put_lease(out, m.times.lease);
-  }
-  return message;
-}
-
-encoded_message encode_with_times(const append_reply& m) {
-  auto message = encode(m);
-  wire_writer out{message.head};
-  put_times(out, m.times);
-  return message;
-}
-
-encoded_message encode_with_applied(const append_reply& reply) {
-  auto message = encode(reply);
-  wire_writer out{message.head};
-  if (reply.applied)
-    out.put(reply.applied->value());
-  put_times(out, reply.times);
   return message;
 }
 

@@ -8,7 +8,7 @@
 
 namespace troupe::role {
 
-// A member whose replies lack the applied index counts as able. It is of an older release, or has another transport.
+// A member whose replies lack the applied index counts as able. A program's own transport may drop that field.
 bool leader::has_applied(peer_id id, log_index index) const {
   if (id == peer_.self)
     return peer_.applied >= index;

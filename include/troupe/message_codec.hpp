@@ -59,16 +59,6 @@ struct encoded_message {
 [[nodiscard]] encoded_message encode(const forward&);
 [[nodiscard]] encoded_message encode(const forward_reply&);
 
-/// Like `encode`, and keeps the clocks and times that votes, entries and their replies carry. Releases before 0.3
-/// refuse such a message. Without these fields log time follows the leader's clock alone, and a follower asks the
-/// leader before more of its stale reads.
-[[nodiscard]] encoded_message encode_with_times(const vote_reply&);
-[[nodiscard]] encoded_message encode_with_times(const append_entries&);
-[[nodiscard]] encoded_message encode_with_times(const append_reply&);
-[[nodiscard]] encoded_message encode_with_times(const auto& message) {
-  return encode(message);
-}
-
 /// Decodes a message. The caller has verified the checksum of `head`. The batches share `tail` without copying. Returns
 /// nothing if bytes are missing or left over, a field is out of range, or a payload's checksum is wrong. The input's
 /// size bounds what it allocates.

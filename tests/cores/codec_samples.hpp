@@ -2,7 +2,6 @@
 /// One of each message between peers, with every field set to something of its own.
 #pragma once
 
-#include "messages/link_codec.hpp"
 #include "troupe/message_codec.hpp"
 
 #include <string>
@@ -133,7 +132,7 @@ inline std::optional<peer_message> decode(const encoded_message& message) {
 }
 
 inline encoded_message encode(const peer_message& message) {
-  return std::visit([](const auto& m) { return encode_with_applied(m); }, message);
+  return std::visit([](const auto& m) { return encode(m); }, message);
 }
 
 } // namespace troupe::testing

@@ -120,7 +120,7 @@ TEST_CASE("Only the requests that first carry a read round ask for a lease") {
 
 TEST_CASE("A lease crosses the wire, and one over the longest is malformed") {
   const auto request = asks_for_lease(20ms);
-  auto sent = encode_with_times(request);
+  auto sent = encode(request);
   CHECK(std::get<append_entries>(*decode(sent.type, sent.group, sent.head, {})).times == request.times);
   sent.head.back() = '\x7f';
   CHECK_FALSE(decode(sent.type, sent.group, sent.head, {}));
@@ -128,7 +128,7 @@ TEST_CASE("A lease crosses the wire, and one over the longest is malformed") {
   append_reply reply;
   reply.about = {{}, peer_id{2}, peer_id{1}, term_number{1}};
   reply.times = {7, 0, longest_read_lease};
-  sent = encode_with_times(reply);
+  sent = encode(reply);
   CHECK(std::get<append_reply>(*decode(sent.type, sent.group, sent.head, {})).times == reply.times);
 }
 

@@ -1,6 +1,6 @@
 // Slow disks, appliers that lag, and followers that were rolled back (docs/decisions/0047-slow-parts.md).
 #include "actors/peer/handover_wait.hpp"
-#include "messages/link_codec.hpp"
+#include "troupe/message_codec.hpp"
 #include "tests/cores/lone_peer.hpp"
 
 #include <map>
@@ -282,7 +282,7 @@ TEST_CASE("A backlog's age is that of its oldest entry") {
   CHECK(backlog.waited(now + 1s) == 0s);
 }
 
-TEST_CASE("A follower reports what it has applied, and only link version 5 carries that") {
+TEST_CASE("A follower reports what it has applied, and `encode` keeps that and the times") {
   lone_peer peer;
   peer.hears(sends_entries(2, 1, at(0, 0), {batch(1, 1, {"a", "b"})}, 2));
   peer.disk_catches_up();
@@ -290,16 +290,17 @@ TEST_CASE("A follower reports what it has applied, and only link version 5 carri
   peer.core().set_applied(log_index{1}, std::nullopt);
   peer.hears(sends_entries(2, 1, at(1, 2), {}, 2));
   auto reply = peer.says<append_reply>();
+  CHECK(reply.applied == log_index{1});
   const auto decoded = [](const encoded_message& sent) {
     return std::get<append_reply>(decode(sent.type, sent.group, sent.head, {}).value());
   };
   for (const auto& times : {follower_times{}, follower_times{7, 9}, follower_times{7, 9, 20ms}}) {
     reply.times = times;
-    CHECK(decoded(encode_with_applied(reply)).applied == log_index{1});
-    CHECK(decoded(encode_with_applied(reply)).times == times);
-    CHECK_FALSE(decoded(encode_with_times(reply)).applied);
-    CHECK(decoded(encode_with_times(reply)).times == times);
-    CHECK_FALSE(decoded(encode(reply)).applied);
+    for (const auto applied : {std::optional{log_index{1}}, std::optional<log_index>{}}) {
+      reply.applied = applied;
+      CHECK(decoded(encode(reply)).applied == applied);
+      CHECK(decoded(encode(reply)).times == times);
+    }
   }
 }
 

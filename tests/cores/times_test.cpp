@@ -51,14 +51,4 @@ TEST_CASE("A follower dates its state by what the leader has confirmed, not by w
   CHECK_FALSE(peer.core().confirmed_at(peer.now()));
 }
 
-TEST_CASE("Only encode_with_times writes the times, which release 0.2 would refuse") {
-  append_reply reply;
-  reply.about = {{}, peer_id{2}, peer_id{1}, term_number{1}};
-  const auto without = encode(reply);
-  reply.times = {7, 9};
-  CHECK(encode(reply).head == without.head);
-  const auto with = encode_with_times(reply);
-  CHECK(std::get<append_reply>(*decode(with.type, with.group, with.head, {})).times == reply.times);
-}
-
 } // namespace troupe::test

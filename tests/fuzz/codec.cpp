@@ -1,5 +1,4 @@
 // Messages between peers. Input: u16 type | u32 group | u16 length of the head | head | tail.
-#include "messages/link_codec.hpp"
 #include "tests/fuzz/checksums.hpp"
 #include "tests/fuzz/input.hpp"
 #include "troupe/message_codec.hpp"
@@ -68,7 +67,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
   if (!message)
     return 0;
   check_warranted(*message, head.size(), tail.size());
-  const auto again = std::visit([](const auto& m) { return encode_with_applied(m); }, *message);
+  const auto again = std::visit([](const auto& m) { return encode(m); }, *message);
   TROUPE_ASSERT(again.type == type && again.group == group, "a message keeps its type and group");
   TROUPE_ASSERT(again.head == head && joined(again.tail) == tail.view(), "there is one way to write a message");
   return 0;
