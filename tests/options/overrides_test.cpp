@@ -78,7 +78,7 @@ TEST_CASE("A node warns of a flag that overrides a variable with another value, 
                               {"--max-memory", "1GiB", "TROUPE_MAX_MEMORY", "1024MiB", "2GiB"},
                               {"--client-deadline", "5s", "TROUPE_CLIENT_DEADLINE", "5000ms", "6s"},
                               {"--insecure", "true", "TROUPE_INSECURE", "true", "false"},
-                              {"--batch-size", "8KiB", "TROUPE_LOT_SIZE", "8KiB", "9KiB"},
+                              {"--batch-size", "8KiB", "TROUPE_BATCH_SIZE", "8KiB", "9KiB"},
                               {"--password-file", "/password", "TROUPE_REQUIREPASS", "red", "secret"},
                               {"--config", "/home/me/a.toml", "TROUPE_CONFIG", "~/a.toml", "b.toml"}};
   for (const auto& each : rows) {

@@ -72,7 +72,7 @@ TEST_CASE("Wrong command lines of troupe sim end with exit code 2, words on stde
         row{{"--scenario", scratch.path()}, "is a directory"},
         row{{"--out", "/dev/null/nowhere"}, "cannot make /dev/null/nowhere: Not a directory"},
         row{{"--scenario", good, "--out", "/dev/null/nowhere"}, "cannot make /dev/null/nowhere: Not a directory"},
-        row{{"--tell", "--seeds", "2"}, "give one --seed"}}) {
+        row{{"--print-run", "--seeds", "2"}, "give one --seed"}}) {
     const auto result = sim(flags);
     INFO(flags.front());
     CHECK(result.end.words() == "exit code 2");
@@ -102,7 +102,7 @@ TEST_CASE("troupe sim --plan has its faults befall, and no others, each time the
   std::ofstream{scratch / "my.plan"} << "# mine\nat 3s crash 2 for 1.5s\nat 5s isolate 1 for 2s\n";
   const std::vector<std::string> flags{"--seed", "7", "--hours", "10s", "--plan", scratch / "my.plan"};
   auto with_story = flags;
-  with_story.push_back("--tell");
+  with_story.push_back("--print-run");
   const auto told = sim(with_story);
   CHECK(told.end.words() == "exit code 0");
   CHECK(says(told.out, "what went wrong:\n  at 3s crash 2 for 1.5s\n  at 5s isolate 1 for 2s\n"));
@@ -115,8 +115,8 @@ TEST_CASE("troupe sim --plan has its faults befall, and no others, each time the
   CHECK(last_line(once.out) != last_line(sim({"--seed", "7", "--hours", "10s", "--faults", "none"}).out));
 }
 
-TEST_CASE("troupe sim --tell tells the story of a run in which nothing broke") {
-  const auto told = sim({"--seed", "4", "--hours", "5s", "--tell"});
+TEST_CASE("troupe sim --print-run tells the story of a run in which nothing broke") {
+  const auto told = sim({"--seed", "4", "--hours", "5s", "--print-run"});
   CHECK(told.end.words() == "exit code 0");
   CHECK(told.out.starts_with("seed 4\n"));
   for (const auto* words :
@@ -127,7 +127,7 @@ TEST_CASE("troupe sim --tell tells the story of a run in which nothing broke") {
 }
 
 TEST_CASE("In some runs of troupe sim the clients are Redis connections, whose words are in the story") {
-  const auto told = sim({"--seed", "1", "--hours", "5s", "--tell"});
+  const auto told = sim({"--seed", "1", "--hours", "5s", "--print-run"});
   CHECK(told.end.words() == "exit code 0");
   CHECK(says(told.out, " clients through gates"));
   CHECK(std::regex_search(told.out, std::regex{R"(client [0-9]+ sends APPEND \{[0-9]\}j[0-9]+ t1)"}));

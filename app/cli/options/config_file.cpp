@@ -32,7 +32,7 @@ collected_file collect_file(verb which, const std::string& path, const surroundi
     result.wrong.push_back(file + " cannot be read: " + *contents.wrong);
     return result;
   }
-  const auto known = accepted_settings(which);
+  const auto known = settings_of(which);
   try {
     const auto table = toml::parse(std::string_view{contents.text}, std::string_view{path});
     for (const auto& [key, value] : table) {

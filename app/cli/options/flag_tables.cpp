@@ -51,7 +51,7 @@ setting any_text(setting base, const std::string& value_name, Field Settings::*f
   return base;
 }
 
-/// A number or a toggle of `sim`, from 0 to `most`. CLI11 converts it, as in all releases: `0x2a` is a seed, and
+/// A number or a toggle of `sim`, from 0 to `most`. CLI11 converts it: `0x2a` is a seed, and
 /// `--quiet=no` is off.
 template <class T>
 setting sim_value(setting base, std::string value_name, std::string fallback, std::string accepted, T most,
@@ -146,7 +146,6 @@ void add_what_to_print(std::vector<setting>& table) {
   table.back().fallback = ".";
   table.push_back(
       sim_toggle(about("print-run", "Print the story of one seed, even if nothing was broken."), &sim_settings::tells));
-  table.back().former_name = "tell";
   table.push_back(sim_toggle(about("no-shrink", "Do not look for a smaller plan that breaks the same promise."),
                              &sim_settings::no_shrink));
   table.push_back(sim_toggle(about("coverage", "List how often each rare state was met. Exit code 1 if one never was."),

@@ -44,20 +44,15 @@ std::optional<std::string> said(const std::string& result) {
   return result.empty() ? std::nullopt : std::optional{unmarked(result)};
 }
 
-// Joins each flag with its value, for a verb that takes only flags. As released, these take any next word as the value,
-// even one that looks like a flag. `sim` also reads "--flag=" as "--flag", and ignores a last "--".
+// Joins each flag with its value, for a verb that takes only flags. These take any next word as the value, even one
+// that looks like a flag, unless it asks for help.
 std::vector<std::string> with_values_joined(verb which, const std::vector<std::string>& arguments) {
   const auto table = settings_of(which);
-  const bool is_sim = which == verb::sim;
   std::vector<std::string> words;
   for (auto next = arguments.begin(); next != arguments.end();) {
-    auto word = *next++;
-    if (is_sim && word == "--" && next == arguments.end())
-      break;
-    if (is_sim && word == flag_of(word) + '=')
-      word.pop_back();
+    const auto& word = *next++;
     const auto of = std::ranges::find(table, word, &setting::flag);
-    const bool has_value = next != arguments.end() && (is_sim || (*next != "--help" && *next != "-h"));
+    const bool has_value = next != arguments.end() && *next != "--help" && *next != "-h";
     words.push_back(of != table.end() && of->form != setting::shape::toggle && has_value ? word + '=' + *next++ : word);
   }
   return words;
@@ -78,7 +73,7 @@ public:
     }
     if (which == verb::node)
       as_defaults_ = add(flags_beside_.emplace_back("--as-defaults"), 0);
-    for (const auto& each : accepted_settings(which))
+    for (const auto& each : settings_of(which))
       settings_.emplace_back(&each, add(each.flag(), each.form == setting::shape::toggle ? 0 : 1));
   }
 

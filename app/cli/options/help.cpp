@@ -152,7 +152,7 @@ constexpr std::string_view transfer_about = R"(troupe transfer - have another no
 
 The node that leads finishes what it has taken, and hands over to a member that has everything. Clients of all nodes wait for
 some milliseconds, and see no error. If nobody takes over, it goes on. A node that is stopped by SIGTERM does the same first.
-Any node forwards the request to its leader. While a node runs release 0.2, --at must include the leader.
+Any node forwards the request to its leader.
 
 In a sharded cluster, --group names a data group, and --from all groups of a node. Only a member that can serve at once
 takes over. A group's first member asks for it back after ten minutes, or when it restarts.

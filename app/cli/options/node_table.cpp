@@ -194,8 +194,8 @@ void add_identity(std::vector<setting>& table) {
                      "Only for a network that keeps strangers out."),
                [](program_options& options) -> bool& { return node_of(options).insecure; }));
   table.push_back(a_count(named("max-feature-level", section,
-                                "The highest feature level that this node supports. 1 keeps the way back to release 0.2 "
-                                "open, 2 that to 0.3, and so on, also in a new cluster."),
+                                "The highest feature level that this node supports. 6 keeps the way back to release "
+                                "0.8 open, also in a new cluster."),
                           highest_feature_level, 1, highest_feature_level,
                           [](program_options& options) -> std::uint64_t& { return node_of(options).max_feature_level; }));
 }
@@ -606,12 +606,12 @@ void add_client_bounds(std::vector<setting>& table) {
       named("client-keepalive", section,
             "A client is closed once its machine has been silent for this long, or its pipeline has stood still "
             "behind unread replies. Raise it for clients that pause. If a silent client's receive buffer is full, the "
-            "kernel gives up after 15 to 30 minutes (net.ipv4.tcp_retries2)."),
+            "kernel gives up after 15 to 30 minutes (net.ipv4.tcp_retries2). With data in flight, it may do so "
+            "after 2 minutes."),
       120s, 3s, 24h, [](program_options& options) -> duration& { return node_of(options).client_vanished_after; }));
   gathered("batch-size",
            "The size at which a batch of clients' commands is full. Lower it for shorter pauses under bulk loads.",
            &gather_limits::lot_bytes, largest_message);
-  table.back().former_name = "lot-size";
   gathered("max-gathered",
            "The bytes of all clients' commands that may wait for a batch. Further ones get BUSY. Raise it for "
            "larger bursts.",
@@ -623,7 +623,6 @@ void add_client_bounds(std::vector<setting>& table) {
   gathered("batch-answers",
            "The expected size of replies at which a batch is full. Lower it for shorter pauses beside large reads.",
            &gather_limits::lot_answer_bytes, 1_GiB);
-  table.back().former_name = "lot-answers";
   gathered("max-answers",
            "The expected size of the replies to all commands under way. Further reads wait. Lower it to save "
            "memory.",

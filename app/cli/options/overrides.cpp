@@ -45,13 +45,9 @@ std::vector<std::string> overridden_variables(const node_settings& node, const s
   };
   const auto variables = collect_variables(verb::node, world).values;
   for (const auto& each : values) {
-    if (each.from != source::flag)
-      continue;
-    for (const auto* name : {each.of, former_setting(verb::node, *each.of)}) {
-      const auto found = name != nullptr ? variables.find(name->name) : variables.end();
-      if (found != variables.end() && !means_the_same(each, found->second, world))
-        warn(each.source_words(), name->variable());
-    }
+    const auto found = variables.find(each.of->name);
+    if (each.from == source::flag && found != variables.end() && !means_the_same(each, found->second, world))
+      warn(each.source_words(), each.of->variable());
   }
   // These two settings give the same password.
   const auto& file = value_called(values, "password-file");

@@ -155,15 +155,13 @@ std::variant<program_options, early_end> parse_verb(verb which, const std::vecto
   auto unread = flags.wrong;
   unread.insert(unread.end(), variables.wrong.begin(), variables.wrong.end());
   unread.insert(unread.end(), file.wrong.begin(), file.wrong.end());
-  const auto doubled = given_by_both_names(which, flags.values, variables.values, file.values, path);
-  unread.insert(unread.end(), doubled.begin(), doubled.end());
   if (!unread.empty())
     return usage_error(program, unread, !only_flags);
 
   const auto default_flags = flags.are_defaults ? std::exchange(flags.values, {}) : written_values{};
   auto values = resolve(which, flags.values, variables.values, file.values, path, default_flags);
   for (const auto& [of, text] : flags.repeats)
-    values.push_back({of, source::flag, text, "", text, of});
+    values.push_back({of, source::flag, text, "", text});
   if (flags.print_config && !flags.repeats.empty())
     return usage_error(program,
                        {"--print-config: a file cannot hold " + flags.repeats.front().first->flag() + " twice"});

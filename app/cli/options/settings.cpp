@@ -53,31 +53,6 @@ std::span<const setting> settings_of(verb which) {
   return entry_of(which).settings;
 }
 
-std::span<const setting> accepted_settings(verb which) {
-  static const auto tables = [] {
-    std::map<verb, std::vector<setting>> all;
-    for (const auto each : all_verbs) {
-      const auto current = settings_of(each);
-      auto& table = all[each];
-      table.assign(current.begin(), current.end());
-      for (auto copy : current)
-        if (!copy.former_name.empty()) {
-          copy.name = std::exchange(copy.former_name, {});
-          table.push_back(std::move(copy));
-        }
-    }
-    return all;
-  }();
-  return tables.at(which);
-}
-
-const setting* former_setting(verb which, const setting& renamed) {
-  for (const auto& each : accepted_settings(which))
-    if (each.name == renamed.former_name)
-      return &each;
-  return nullptr;
-}
-
 program_options blank_options(verb which) {
   return entry_of(which).blank;
 }

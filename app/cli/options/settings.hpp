@@ -59,8 +59,6 @@ struct setting {
   };
 
   std::string name;
-  /// Its name in earlier releases, or empty. Every source still accepts that name, but the help does not show it.
-  std::string former_name;
   std::string section;    ///< Heading in the help.
   std::string value_name; ///< Stands for the value in the help: `TIME`, or all the words there are, as in `table|json`.
   std::string help;
@@ -86,12 +84,6 @@ struct setting {
 
 /// All settings of a verb, in the order of its help.
 [[nodiscard]] std::span<const setting> settings_of(verb which);
-
-/// Returns `settings_of`, followed by a copy of each renamed setting under its former name.
-[[nodiscard]] std::span<const setting> accepted_settings(verb which);
-
-/// Returns the entry of `accepted_settings` for the former name of `renamed`, or null if it has none.
-[[nodiscard]] const setting* former_setting(verb which, const setting& renamed);
 
 /// The options of a verb before anything is taken.
 [[nodiscard]] program_options blank_options(verb which);

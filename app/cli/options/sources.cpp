@@ -88,7 +88,7 @@ bool is_of_an_orchestrator(const std::string& name, const surroundings& world) {
 
 bool is_known_to_any_verb(std::string_view name) {
   for (const auto which : all_verbs) {
-    const auto known = accepted_settings(which);
+    const auto known = settings_of(which);
     if (!takes_only_flags(which)
         && std::any_of(known.begin(), known.end(), [&](const setting& each) { return each.variable() == name; }))
       return true;
@@ -103,7 +103,7 @@ void judge_unknown(verb asked, std::string_view name, collected_variables& into)
   for (const auto which : all_verbs)
     if ((which != verb::bench && which != verb::cert && which != verb::member && !takes_only_flags(which))
         || asked == which)
-      for (const auto& each : accepted_settings(which))
+      for (const auto& each : settings_of(which))
         known.push_back(each.variable().substr(prefix.size()));
   const auto near = nearest(name.substr(prefix.size()), known);
   const auto words = "environment variable " + std::string{name} + " is no setting of troupe";
@@ -135,7 +135,7 @@ collected_variables collect_variables(verb which, const surroundings& world) {
   collected_variables result;
   if (takes_only_flags(which))
     return result;
-  for (const auto& known : accepted_settings(which))
+  for (const auto& known : settings_of(which))
     if (auto value = world.variable(known.variable());
         value && !as_meant(value_kind::words, *value, world).text.empty())
       result.values.emplace(known.name, std::move(*value));
@@ -151,35 +151,15 @@ collected_variables collect_variables(verb which, const surroundings& world) {
 }
 
 std::string resolved_value::source_words() const {
-  const auto* given = given_as != nullptr ? given_as : of;
   switch (from) {
-  case source::flag: return "flag " + given->flag();
-  case source::environment: return "environment variable " + given->variable();
+  case source::flag: return "flag " + of->flag();
+  case source::environment: return "environment variable " + of->variable();
   case source::file: return "file " + file;
   case source::fallback: return "default";
-  case source::default_flag: return "default flag " + given->flag();
+  case source::default_flag: return "default flag " + of->flag();
   case source::none: break;
   }
   return "not set";
-}
-
-std::vector<std::string> given_by_both_names(verb which, const written_values& flags, const written_values& variables,
-                                             const written_values& file, const std::string& file_path) {
-  std::vector<std::string> wrong;
-  for (const auto& known : settings_of(which)) {
-    const auto* former = former_setting(which, known);
-    if (former == nullptr || known.is_repeatable)
-      continue;
-    const auto check = [&](const written_values& in, const std::string& where, const std::string& name,
-                           const std::string& former_name) {
-      if (in.contains(known.name) && in.contains(former->name))
-        wrong.push_back(where + former_name + " is the former name of " + name + ", and both are given; keep " + name);
-    };
-    check(flags, "", known.flag(), former->flag());
-    check(variables, "environment variable ", known.variable(), former->variable());
-    check(file, "file " + in_plain(file_path) + ": ", known.name, former->name);
-  }
-  return wrong;
 }
 
 std::vector<resolved_value> resolve(verb which, const written_values& flags, const written_values& variables,
@@ -189,11 +169,9 @@ std::vector<resolved_value> resolve(verb which, const written_values& flags, con
   for (const auto& known : settings_of(which)) {
     resolved_value value{&known, source::none, "", "", ""};
     auto take = [&](const written_values& from, source which_source) {
-      const auto* given = from.contains(known.name) ? &known : former_setting(which, known);
-      auto found = given != nullptr ? from.find(given->name) : from.end();
+      const auto found = from.find(known.name);
       if (found == from.end())
         return false;
-      value.given_as = given;
       value.from = which_source;
       value.text = found->second;
       return true;

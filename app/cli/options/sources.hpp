@@ -96,16 +96,10 @@ struct resolved_value {
   std::string text; ///< As it is meant.
   std::string file; ///< Path, if it came from one.
   std::string written; ///< As it was found there.
-  const setting* given_as = nullptr; ///< The setting under the name that the user wrote, which may be its former one.
 
   /// "flag --id", "environment variable TROUPE_ID", "file node.toml", "default", "default flag --id", "not set".
   [[nodiscard]] std::string source_words() const;
 };
-
-/// Returns an error for each setting that one source gives under both its name and its former name.
-[[nodiscard]] std::vector<std::string> given_by_both_names(verb which, const written_values& flags,
-                                                           const written_values& variables, const written_values& file,
-                                                           const std::string& file_path);
 
 /// Decides for every setting of the verb which source counts. Pure.
 [[nodiscard]] std::vector<resolved_value> resolve(verb which, const written_values& flags,

@@ -14,7 +14,7 @@ std::string instead_of(std::string_view typed, verb which, const spelling& spell
       return "; did you mean " + each + "?";
   const auto near = nearest(typed, known);
   for (const auto other : all_verbs)
-    for (const auto& each : accepted_settings(other))
+    for (const auto& each : settings_of(other))
       if (spell(each) == typed)
         return "; it is a setting of troupe " + std::string{name_of(other)};
   return near && near->is_close ? "; did you mean " + near->name + "?" : "";
