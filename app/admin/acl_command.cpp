@@ -122,13 +122,8 @@ void get_user(node_call& c) {
   }
 }
 
-/// Released tools recognise an untouched `default` by Redis 7.0's line. With 7.2's, they would restore no password.
 std::string listed_line(node_call& c, const std::string& name) {
-  const auto line_of = [&](const std::optional<users::user>& who) {
-    return "user " + name + " " + users::joined(who.value_or(users::user{}).rules());
-  };
-  const auto stored = line_of(c.node.access.find(name, c.node.requirepass()));
-  return stored == "user default on nopass ~* &* +@all" ? stored : line_of(user_named(c, name));
+  return "user " + name + " " + users::joined(user_named(c, name).value_or(users::user{}).rules());
 }
 
 void list_users(node_call& c) {

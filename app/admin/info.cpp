@@ -207,10 +207,8 @@ void cpu(const info_writer& to) {
 
 void modules(const info_writer&) {}
 
-/// Each `can_vote` also appears under its released name, `has_say`.
 void raft(const info_writer& to) {
   const auto& peer = to.status.peer;
-  to.line("raft_has_say", peer.has_say ? 1 : 0);
   to.line("raft_role", peer.role);
   to.line("raft_leader_id", peer.leader == nobody ? std::string{"none"} : std::to_string(peer.leader.value()));
   if (!peer.waits_for.empty())
@@ -223,8 +221,7 @@ void raft(const info_writer& to) {
   for (const auto& follower : peer.followers)
     to.line("raft_follower" + std::to_string(n++),
             "id=" + std::to_string(follower.id.value()) + ",match=" + std::to_string(follower.match.value())
-                + ",connected=" + (follower.connected ? "1" : "0") + ",has_say=" + (follower.has_say ? "1" : "0")
-                + ",can_vote=" + (follower.has_say ? "1" : "0"));
+                + ",connected=" + (follower.connected ? "1" : "0") + ",can_vote=" + (follower.has_say ? "1" : "0"));
 }
 
 void encryption(const info_writer& to) {

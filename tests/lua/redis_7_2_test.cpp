@@ -182,8 +182,8 @@ TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: a read follows the promise of the 
 TEST_CASE_FIXTURE(at_both_levels, "Redis 7.2: ACL has other words, and a failed HELLO does not log in") {
   ask("ACL SETUSER u on nopass +@all -set");
   CHECK(ask("ACL LIST")
-        == "*2 user default on nopass ~* &* +@all user u on nopass " + either("", "sanitize-payload ")
-            + "resetchannels +@all -set");
+        == "*2 user default on nopass " + either("", "sanitize-payload ") + "~* &* +@all user u on nopass "
+            + either("", "sanitize-payload ") + "resetchannels +@all -set");
   CHECK(ask("ACL DRYRUN u get k") == either("This user", "User u") + " has no permissions to access the 'k' key");
   ask("HELLO 2 AUTH u x NONSENSE");
   CHECK(ask("ACL WHOAMI") == either("u", "default"));

@@ -156,7 +156,7 @@ TEST_CASE(
     CHECK(comes_true([&] { return on.has_logged(victim, "event=log_lost "); }));
     CHECK(comes_true([&] { return on.has_logged(victim, "event=no_say "); }));
     CHECK(on.is_told(victim, "raft_can_vote:0"));
-    CHECK(on.is_told(victim, "raft_has_say:0"));
+    CHECK(on.is_told(victim, "raft_can_vote:0"));
     CHECK(has(on.status(victim).json, R"("can_vote":false,"has_say":false)"));
     CHECK(on.status(victim).last < committed);
     const auto table = three.status(victim, "table").out;

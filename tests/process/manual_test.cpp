@@ -106,7 +106,6 @@ TEST_CASE("The manual lists every field of INFO and of troupe status, and no oth
   }));
 
   // The manual teaches only the new names of these.
-  fields.info.erase("raft_has_say");
   fields.status.erase("has_say");
   fields.status.erase("leader_heard_ago_ms");
   check_documented("INFO fields", fields.info);

@@ -452,7 +452,7 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
   }
   GIVEN("a peer whose log is to be repaired first") {
     node.status.peer.has_say = false;
-    CHECK_NE(node.ask(client, "INFO raft\r\n").find("raft_has_say:0\r\n"), std::string::npos);
+    CHECK_NE(node.ask(client, "INFO raft\r\n").find("raft_can_vote:0\r\n"), std::string::npos);
     CHECK_NE(node.ask(client, "TROUPE STATUS\r\n").find(R"("has_say":false,"longest)"), std::string::npos);
   }
   GIVEN("sections of INFO") {
@@ -462,9 +462,9 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
              "total_blocking_keys:0\r\ntotal_blocking_keys_on_nokey:0\r\n\r\n# Keyspace\r\n\r\n");
     const auto raft = node.ask(client, "INFO raft\r\n");
     CHECK_NE(raft.find("raft_role:leader\r\n"), std::string::npos);
-    CHECK_NE(raft.find("raft_has_say:1\r\n"), std::string::npos);
-    CHECK_NE(raft.find("raft_follower0:id=1,match=12,connected=1,has_say=1,can_vote=1\r\n"), std::string::npos);
-    CHECK_NE(raft.find("raft_follower1:id=3,match=4,connected=0,has_say=0,can_vote=0\r\n"), std::string::npos);
+    CHECK_NE(raft.find("raft_can_vote:1\r\n"), std::string::npos);
+    CHECK_NE(raft.find("raft_follower0:id=1,match=12,connected=1,can_vote=1\r\n"), std::string::npos);
+    CHECK_NE(raft.find("raft_follower1:id=3,match=4,connected=0,can_vote=0\r\n"), std::string::npos);
     for (const auto* section : {"# Server", "# Clients", "# Replication", "# Raft", "# Keyspace"})
       CHECK_NE(node.ask(client, "INFO\r\n").find(section), std::string::npos);
   }
