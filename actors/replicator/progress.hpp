@@ -69,7 +69,7 @@ private:
     bool is_sent = false; ///< With its entries. Until it is answered or given up, only heartbeats repeat it.
   };
   /// The logs agree, and `next_` is the first index not sent yet. Requests follow each other within a window, without
-  /// waiting for replies (thesis 10.2.1).
+  /// waiting for replies (thesis 10.2.2).
   struct streaming {};
 
   /// A request that nobody has answered yet.
