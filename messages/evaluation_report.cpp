@@ -48,12 +48,6 @@ std::optional<duration> evaluation_report::follow(const evaluation_report& next)
   return paused;
 }
 
-std::vector<evaluation_report> for_all_releases(const evaluation_report& report) {
-  std::vector<evaluation_report> all(report.label.empty() ? 1 : 2, report);
-  all.back().label.clear();
-  return all;
-}
-
 forward make_forward(const evaluation_report& report, peer_id to) {
   return forward_about_evaluation({report.group, report.leader, to, {}}, false, report);
 }

@@ -47,9 +47,6 @@ struct kill_evaluation {
   evaluation_report of;
 };
 
-/// Returns what a leader sends for a report. Release 0.4 ignores one with a label, so a copy without it follows.
-[[nodiscard]] std::vector<evaluation_report> for_all_releases(const evaluation_report& report);
-
 /// Returns the message from the report's leader to the node `to`.
 [[nodiscard]] forward make_forward(const evaluation_report& report, peer_id to);
 /// Returns the message from the node `from` to the report's leader.

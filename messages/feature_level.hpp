@@ -18,7 +18,7 @@ inline constexpr feature_level highest_unasked_level = 2;
 /// The levels that a node reports on its links.
 struct node_levels {
   versioned_level supported = 1;
-  /// The node durably refuses to run with less. Levels 0 and 1 need no promise.
+  /// The node durably refuses to run with less. Level 1 needs no promise.
   versioned_level promised = 1;
   friend bool operator==(const node_levels&, const node_levels&) = default;
 };
@@ -26,7 +26,7 @@ struct node_levels {
 /// A peer's levels at its start. The defaults are those of a peer without links.
 struct level_options {
   node_levels own = {};
-  feature_level detected = 1; ///< 0 if a member may still run the first release.
+  feature_level initial = 1;  ///< In force without an entry. A data group starts higher.
   versioned_level wanted = 1; ///< The peer pursues this level without a request.
   /// The peer founds its cluster, and pursues `own.supported`. A member that supports less makes the cluster one that
   /// is being upgraded: the wish then falls to `unasked`.

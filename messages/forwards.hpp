@@ -33,16 +33,14 @@ struct change_of_members {
 /// A query of one entry of kind `no_op`. The leader replies with its term and the read index.
 struct index_request {
   /// The sender's term after its reads arrived (docs/decisions/0046-follower-reads.md). 0: it names none.
-  /// It is the entry's content, which releases before 0.6 leave empty and ignore.
+  /// It is the entry's content.
   term_number term = {};
 };
 /// Such a query with `mark` as its content: see actors/shards/routing/progress_request.hpp.
-/// Releases before 0.8 take it for an `index_request` that names no term.
 struct progress_request {
   static constexpr std::string_view mark = "p";
 };
 /// A command of one entry of kind `no_op`, with content: see evaluation_report.hpp. It gets no reply.
-/// Release 0.3 ignores it, because no client may send that kind.
 struct about_evaluation {
   std::string_view content;
 };
@@ -98,7 +96,7 @@ using meaning =
 }
 
 /// Returns the forward for `relay`, which passes it on to the leader. A forward has no term, so that field names it.
-/// Only a node that has relayed the leader's reports gets one, and so none of release 0.3.
+/// Only a node that has relayed the leader's reports gets one.
 [[nodiscard]] inline forward through_relay(forward batch, peer_id relay) {
   batch.about.term = term_number{std::exchange(batch.about.to, relay).value()};
   return batch;

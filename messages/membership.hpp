@@ -95,8 +95,8 @@ struct join_ticket {
 
 /// Whom a node's links take for whom. It reaches the peer in order with the messages of those links.
 struct linked_members {
-  membership members;             ///< Committed.
-  std::set<peer_id> too_old = {}; ///< Members that are not known to understand configuration entries.
+  membership members;           ///< Committed.
+  std::set<peer_id> unmet = {}; ///< Founders whose disks this node has never seen. Release 0.1 served without them.
 };
 
 /// What a peer knows of members when it starts.

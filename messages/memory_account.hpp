@@ -70,7 +70,7 @@ struct memory_account {
 struct replica_size {
   std::uint64_t group = 0;
   std::int64_t growth = 0;   ///< Of its account.
-  std::uint64_t applied = 0; ///< 0 from release 0.4, which reports no `bytes` either.
+  std::uint64_t applied = 0; ///< While it is 0, `bytes` does not count.
   std::int64_t bytes = 0;
   friend bool operator==(const replica_size&, const replica_size&) = default;
 };

@@ -18,8 +18,6 @@ inline constexpr auto way_back_closed = "the way back is closed";
 /// A member refuses a ticket.
 inline constexpr auto unknown_ticket = "no such ticket";
 inline constexpr auto used_ticket = "the ticket is used";
-/// The release of a member that sends no health reports.
-inline constexpr auto unreported_release = "0.2 or older";
 /// A founding has failed so early that all data directories may be emptied.
 inline constexpr auto never_served = "Nothing was ever served";
 /// A node refuses a vote because it follows a leader.

@@ -1,7 +1,5 @@
 #include "actors/client/client_session.hpp"
 
-#include "messages/phrases.hpp"
-
 #include <utility>
 
 namespace troupe {
@@ -38,8 +36,6 @@ resp_reply reply_to_write(resp_reply last, const std::string& address, bool may_
   // Only running the command yields these two errors. Others, such as ERR, may also be refusals.
   if (!(last.is_error() || last.is_lost()) || last.is_error("REPLYLOST") || last.is_error("WRONGTYPE"))
     return last;
-  if (last.text.starts_with("ERR unknown command 'TROUPE.ONCE'"))
-    last.text = phrases::not_done + address + " does not know TROUPE.ONCE; upgrade every node to release 0.3";
   if (may_have_run)
     return client_error("UNCERTAIN the write may have run, or may yet; read before you write again (" + address + ": "
                         + last.text + ')');

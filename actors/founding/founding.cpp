@@ -36,9 +36,9 @@ void add(std::string& list, std::string_view separator, const std::string& words
     list.append(list.empty() ? "" : separator).append(words);
 }
 
-/// Its program knows nothing of founding, or its cluster was founded before that was noted.
+/// Its cluster was founded before that was noted.
 bool is_of_old(const hello& words) {
-  return words.version < 2 || (words.standing.step == founding_step::founded && words.cluster_id == 0);
+  return words.standing.step == founding_step::founded && words.cluster_id == 0;
 }
 
 } // namespace
@@ -78,8 +78,8 @@ founding_output founding::step(const founding_event& event, instant now) {
 void founding::hear(const founding_answer& answer, instant now, founding_output& out) {
   const auto& words = answer.words;
   answers_[answer.asked] = {now, answer.refused ? answer.refused->words : "", words};
-  const bool is_member = words.from == answer.asked && words.cluster == me_.cluster
-      && (words.version < 2 || same_ids(words.standing.disks, members_));
+  const bool is_member =
+      words.from == answer.asked && words.cluster == me_.cluster && same_ids(words.standing.disks, members_);
   if (!is_member)
     return;
   if (answer.refused && ends_node(answer.refused->reason)) {
@@ -194,7 +194,7 @@ std::string founding::trouble_with(peer_id member) const {
   if (words.from != member)
     return "at " + members_.at(member) + " answers " + node_in_words(words.from) + ", where " + node_in_words(member)
         + " is expected: give each node an id of its own, and the same list of peers everywhere";
-  if (words.version >= 2 && !same_ids(words.standing.disks, members_)) {
+  if (!same_ids(words.standing.disks, members_)) {
     const bool is_founded = words.standing.step == founding_step::founded;
     const auto lists = name + (is_founded ? " has founded a cluster" : " was started") + " with the nodes "
         + ids_of(words.standing.disks) + ", this node with " + ids_of(members_);
@@ -231,7 +231,7 @@ std::string founding::lost_disk() const {
   bool is_founded = false;
   for (const auto& [id, answer] : answers_) {
     const auto& theirs = answer.words.standing;
-    is_founded = is_founded || theirs.step == founding_step::founded || is_of_old(answer.words);
+    is_founded = is_founded || theirs.step == founding_step::founded;
     if (agreed == nullptr && theirs.step == founding_step::agreed && same_ids(theirs.disks, members_))
       agreed = &theirs.disks;
   }

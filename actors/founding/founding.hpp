@@ -59,9 +59,8 @@ struct founding_output {
 /// A disk agrees once. So no two clusters that are founded share a disk, and every member knows every disk before the
 /// first vote: one that is lost later is refused by all others.
 ///
-/// Members of a cluster that was founded before there was this rule (their disks hold votes and no agreement, or their
-/// program speaks version 1 of the link) count as founded. A fresh node joins them when it hears all members and none
-/// refuses it.
+/// Members of a cluster that was founded before there was this rule (their disks hold votes and no agreement) count as
+/// founded. A fresh node joins them when it hears all members and none refuses it.
 class founding {
 public:
   /// `members` are the addresses of all, this node's included, and `noted` is what its disk says of the founding.

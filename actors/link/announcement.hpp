@@ -29,7 +29,7 @@ struct announced_member {
   friend bool operator==(const announced_member&, const announced_member&) = default;
 };
 
-/// The other members that have announced themselves. Embedded nodes and those of release 0.2 never do.
+/// The other members that have announced themselves. Embedded nodes never do.
 struct announcements {
   std::map<peer_id, announced_member> members;
 };

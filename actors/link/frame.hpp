@@ -37,9 +37,9 @@ enum class link_frame : std::uint16_t {
   ping = 3,      ///< u64 that `pong` brings back.
   pong = 4,
   closing = 5, ///< Last before an end closes: u16 `link_refusal`, then words (u16 length and text).
-  promise = 6, ///< From version 4 on: the dialing end has promised this feature level (u32) since its hello.
-  announcement = 7, ///< From version 4 on: where the dialing end serves clients; see announcement.hpp.
-  health = 8,       ///< From version 4 on: the dialing end's health report; see traffic.hpp.
+  promise = 6, ///< The dialing end has promised this feature level (u32) since its hello.
+  announcement = 7, ///< Where the dialing end serves clients; see announcement.hpp.
+  health = 8,       ///< The dialing end's health report; see traffic.hpp.
 };
 
 /// Bytes on the wire, header included.

@@ -93,12 +93,17 @@ bool take(wire_reader& in, founding_standing& standing) {
   return in.sound() && step <= static_cast<std::uint8_t>(founding_step::founded);
 }
 
-/// The levels of a node whose hello does not state them.
-node_levels levels_of_version(std::uint16_t version) {
-  return version == 1 ? node_levels{0, 0} : node_levels{1, 1};
+/// Names the upgrade step if the other end is too old. Releases 0.7 and 0.8 speak the same version.
+refusal_notice wrong_version(const link_identity& me, const hello& theirs) {
+  auto words = node(me.self) + " speaks version " + std::to_string(protocol_version)
+      + " of the protocol, the other end version " + std::to_string(theirs.version);
+  if (theirs.version < oldest_protocol_version)
+    words += ": its release is too old to link. Upgrade every node to release 0.8 first, or stop all nodes and start "
+             "them with the new program";
+  return {link_refusal::wrong_version, std::move(words)};
 }
 
-/// Older programs log this code as a warning, and keep dialling.
+/// The refused node logs this code as a warning, and keeps dialing.
 refusal_notice level_too_low(const link_identity& me, const hello& theirs) {
   if (version_in(theirs.levels.supported) < version_in(me.levels.promised))
     return {link_refusal::unknown_node, node(theirs.from) + " cannot join: the cluster " + unsupported_level(me.levels.promised, theirs.levels.supported)};
@@ -115,9 +120,6 @@ std::optional<refusal_notice> judge_membership(const link_identity& me, const he
                                                           + node(me.self) + " is not among them"};
   if (me.members.version == 0)
     return std::nullopt;
-  if (theirs.version < members_protocol_version)
-    return refusal_notice{link_refusal::wrong_version,
-                          "the cluster's members have changed, and " + node(theirs.from) + " is too old for that"};
   if (me.members.has_removed(theirs.disk))
     return refusal_notice{link_refusal::removed, node(theirs.from) + " was removed from the cluster"};
   const auto* record = me.members.find(theirs.from);
@@ -186,15 +188,13 @@ std::string encode(const hello& words) {
   out.put(static_cast<std::uint8_t>(words.start_ids.size()));
   for (const auto start_id : words.start_ids)
     out.put(start_id);
-  out.text(words.cluster);
-  if (words.version >= 2)
-    out.put(words.cluster_id);
-  if (words.version >= 2 && words.role == link_role::founder)
+  out.text(words.cluster).put(words.cluster_id);
+  if (words.role == link_role::founder)
     put(out, words.standing);
-  if (words.version >= members_protocol_version && words.role == link_role::peer)
+  if (words.role == link_role::peer) {
     out.text(words.members.version > 0 ? encode(words.members) : "").text(words.ticket);
-  if (words.version >= levels_protocol_version && words.role == link_role::peer)
     out.put(words.levels.supported).put(words.levels.promised);
+  }
   return head;
 }
 
@@ -217,19 +217,15 @@ std::optional<hello> decode_hello(std::string_view head) {
   for (unsigned i = 0; i < start_ids; ++i)
     words.start_ids.push_back(in.take<std::uint64_t>());
   words.cluster = in.text();
-  if (words.version >= 2)
-    words.cluster_id = in.take<std::uint64_t>();
-  if (words.version >= 2 && words.role == link_role::founder && !take(in, words.standing))
+  words.cluster_id = in.take<std::uint64_t>();
+  if (words.role == link_role::founder && !take(in, words.standing))
     return std::nullopt;
-  if (words.version >= members_protocol_version && words.role == link_role::peer) {
+  if (words.role == link_role::peer) {
     const auto members = in.text();
     words.members = decode_membership(members).value_or(membership{});
     words.ticket = in.text();
     if (!members.empty() && words.members.version == 0)
       return std::nullopt;
-  }
-  words.levels = levels_of_version(words.version);
-  if (words.version >= levels_protocol_version && words.role == link_role::peer) {
     words.levels = {in.take<feature_level>(), in.take<feature_level>()};
     if (words.levels.promised == 0 || !covers(words.levels.supported, words.levels.promised))
       return std::nullopt;
@@ -281,11 +277,9 @@ hello introduce(const link_identity& me, peer_id to, std::uint16_t version) {
   words.boot = me.boot;
   words.start_ids = me.start_ids;
   words.cluster = me.cluster;
-  if (version >= 2)
-    words.cluster_id = me.cluster_id;
-  if (version >= members_protocol_version)
-    words.members = me.members;
-  words.levels = version >= levels_protocol_version ? me.levels : levels_of_version(version);
+  words.cluster_id = me.cluster_id;
+  words.members = me.members;
+  words.levels = me.levels;
   return words;
 }
 
@@ -339,10 +333,7 @@ std::optional<refusal_notice> judge(const link_identity& me, const acquaintances
   if (theirs.magic != hello_magic)
     return refusal_notice{link_refusal::not_a_peer, "this is not a node of troupe"};
   if (!is_spoken(theirs.version))
-    return refusal_notice{link_refusal::wrong_version,
-                          node(me.self) + " speaks the protocol from version " + std::to_string(oldest_protocol_version)
-                              + " to version " + std::to_string(protocol_version) + ", the other end version "
-                              + std::to_string(theirs.version)};
+    return wrong_version(me, theirs);
   if (theirs.cluster != me.cluster)
     return refusal_notice{link_refusal::wrong_cluster,
                           node(me.self) + " belongs to cluster " + in_quotes(me.cluster) + ", the other end to cluster "

@@ -22,20 +22,14 @@ namespace troupe {
 enum class link_role : std::uint8_t {
   peer = 1,
   client = 2, ///< Reserved for CAF programs elsewhere; not served yet.
-  founder = 3, ///< Exchanges progress in founding the cluster. Not in version 1.
+  founder = 3, ///< Exchanges progress in founding the cluster.
 };
 
 inline constexpr std::uint32_t hello_magic = 0x4c505254; // "TRPL" on the wire
 /// The newest and oldest protocol versions of this release. A node dials with the newest, and answers in the caller's
 /// version. If the other end refuses a version, the node retries with the one before.
 inline constexpr std::uint16_t protocol_version = 5;
-/// From this version on a node understands configuration entries.
-inline constexpr std::uint16_t members_protocol_version = 3;
-/// From this version on a node reports its feature levels, and messages carry times.
-inline constexpr std::uint16_t levels_protocol_version = 4;
-/// From this version on an `append_reply` carries the applied index.
-inline constexpr std::uint16_t applied_protocol_version = 5;
-inline constexpr std::uint16_t oldest_protocol_version = 1;
+inline constexpr std::uint16_t oldest_protocol_version = 5;
 
 [[nodiscard]] constexpr bool is_spoken(std::uint16_t version) {
   return version >= oldest_protocol_version && version <= protocol_version;
@@ -46,10 +40,10 @@ inline constexpr std::size_t longest_cluster_name = 255;
 
 /// The first message of either end: the dialing end's `hello`, the other's `hello_ack`. In order, little-endian: magic
 /// u32, version u16, role u8, from u64, to u64, the 16 bytes of the uuid, boot u64, start ids (u8 how many, and u64
-/// each), cluster (u16 length and text). From version 2 on: cluster_id u64; and of a `founder`, and in answer to one:
-/// step u8, how many disks u16, and for each member its id u64 and the 16 bytes of the uuid, in order of id. From
-/// version 3 on, of a `peer`: the members (text: membership.hpp; empty at version 0), and the ticket's secret (text).
-/// From version 4 on, of a `peer`: the supported and the promised feature level, u32 each.
+/// each), cluster (u16 length and text), cluster_id u64. Then of a `founder`, and in answer to one: step u8, how many
+/// disks u16, and for each member its id u64 and the 16 bytes of the uuid, in order of id. Or of a `peer`: the members
+/// (text: membership.hpp; empty at version 0), the ticket's secret (text), and the supported and the promised feature
+/// level, u32 each.
 struct hello {
   std::uint32_t magic = hello_magic;
   std::uint16_t version = protocol_version;
@@ -61,14 +55,13 @@ struct hello {
   /// At least one; at most `boot` and `start_ids_kept`. The current one comes first and is not 0.
   recent_start_ids start_ids;
   std::string cluster;
-  std::uint64_t cluster_id = 0; ///< See `link_identity`. Not sent in version 1.
+  std::uint64_t cluster_id = 0; ///< See `link_identity`.
   founding_standing standing;   ///< Of a `founder` only.
   membership members = {};      ///< The newest committed configuration that it knows.
   std::string ticket = {};      ///< Sent until the node knows that it has joined.
-  node_levels levels = {};      ///< Version 1 stands for level 0, and versions 2 and 3 for level 1.
+  node_levels levels = {};
 };
 
-/// In the words' own version.
 [[nodiscard]] std::string encode(const hello& words);
 
 /// Returns nothing for malformed input. If the magic or the version is unknown, reads only those two fields.

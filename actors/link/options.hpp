@@ -77,7 +77,6 @@ struct link_up {
   peer_id peer;
   uuid disk;
   std::uint64_t boot = 0;
-  std::uint16_t version = 0; ///< Of the protocol, that both speak.
 };
 
 /// The link to `peer` does not carry messages any more. It is tried again without end.

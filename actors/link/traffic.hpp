@@ -27,7 +27,6 @@ struct link_traffic {
 /// The link that another node dials to this one.
 struct inbound_link {
   bool is_up = false;
-  bool is_of_old_release = false; ///< Releases 0.1 and 0.2 send no health reports.
   duration silent_for{};
 };
 

@@ -14,7 +14,7 @@ namespace {
 
 using goal = change_request::kind;
 
-/// Release 0.3 refuses a longer removal, but ignores its index. With this bit, that field carries `checked_with`.
+/// With this bit, a removal's `index` carries `checked_with`. Release 0.8 reads and writes it so.
 constexpr std::uint64_t version_mark = std::uint64_t{1} << 63;
 
 change_step refused_step(std::string why) {
@@ -150,16 +150,15 @@ membership leave_joint(membership joint) {
   return next_step(std::move(joint)).members;
 }
 
-std::string why_too_old(const membership& present, const std::set<peer_id>& too_old, const change_request& request) {
+std::string why_disk_is_unknown(const membership& present, const std::set<peer_id>& unmet,
+                                const change_request& request) {
   if (present.version > 0)
     return {};
   const bool may_leave = (request.what == goal::remove || request.what == goal::replace)
-      && is_quorum(present.ids(), [&](peer_id id) { return !too_old.contains(id); });
-  for (const auto id : too_old)
+      && is_quorum(present.ids(), [&](peer_id id) { return !unmet.contains(id); });
+  for (const auto id : unmet)
     if (!may_leave || id != request.id)
-      return node_name(id)
-          + " is too old to change members, or has not been heard since this node started; upgrade and start it, or "
-            "remove it";
+      return "the leader has never met " + node_name(id) + ", and so does not know its disk; start it, or remove it";
   return {};
 }
 

@@ -18,7 +18,7 @@ struct change_request {
     join,         ///< `disk` has shown the ticket of `id`.
     check_ticket, ///< Changes nothing: whether that ticket is good. Any member answers it.
     catch_up,     ///< Changes nothing: all members are connected and have the log up to `index`.
-    transfer,     ///< Changes no member: the leader hands over to `id`, or to any voter. Release 0.2 ignores it.
+    transfer,     ///< Changes no member: the leader hands over to `id`, or to any voter.
   };
 
   kind what = kind::catch_up;
@@ -31,7 +31,7 @@ struct change_request {
   /// The version of the last entry that was written for this request. Of `transfer`: the term that is to end.
   std::uint64_t begun_with = 0;
   /// In a sharded cluster: the version of the members by which a replacement or removal was found safe for the
-  /// shards. A leader of release 0.3 heeds it only for a replacement.
+  /// shards.
   std::optional<std::uint64_t> checked_with = {};
 };
 
@@ -61,10 +61,10 @@ struct change_step {
 /// The configuration that ends a joint one.
 [[nodiscard]] membership leave_joint(membership joint);
 
-/// Why no configuration entry may be written for this request yet; empty if it may. An older program acknowledges such
-/// an entry and ignores it.
-[[nodiscard]] std::string why_too_old(const membership& present, const std::set<peer_id>& too_old,
-                                      const change_request& request);
+/// Returns why no configuration entry may be written for this request yet; empty if it may.
+/// The first one names each founder's disk. So it would lock out a founder in `unmet`, who may only leave.
+[[nodiscard]] std::string why_disk_is_unknown(const membership& present, const std::set<peer_id>& unmet,
+                                              const change_request& request);
 
 /// Returns why the node `self`, whose settings name only itself, refuses this request. Empty if it does not.
 /// As the only member it refuses to add another: with those settings, an empty disk would found a second cluster.

@@ -2,7 +2,7 @@
 
 namespace troupe {
 
-std::optional<change_outcome> answer_without_leader(const change_request& request, peer_id self, peer_id leader,
+std::optional<change_outcome> answer_without_leader(const change_request& request, peer_id self,
                                                     const member_history& history) {
   using result = change_result::kind;
   if (request.what == change_request::kind::check_ticket) {
@@ -12,14 +12,7 @@ std::optional<change_outcome> answer_without_leader(const change_request& reques
   }
   if (request.what == change_request::kind::replace && request.id == self)
     return change_outcome{{result::not_done, "a node cannot replace itself; ask another member"}};
-  // An older leader would not answer.
-  const auto why = request.what == change_request::kind::catch_up || request.what == change_request::kind::transfer
-      ? ""
-      : why_too_old(history.committed(), history.linked().too_old, request);
-  if (why.empty() && history.linked().too_old.contains(leader))
-    return change_outcome{
-        {result::not_done, "the leader, " + node_name(leader) + ", is too old for this; upgrade or stop it"}};
-  return why.empty() ? std::nullopt : std::optional{change_outcome{{result::not_done, why}}};
+  return std::nullopt;
 }
 
 change_outcome pending_changes::pending::given_up() const {

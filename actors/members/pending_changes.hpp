@@ -17,7 +17,7 @@ struct change_outcome {
 
 /// What the node `self` can say of a request by itself, if anything.
 [[nodiscard]] std::optional<change_outcome> answer_without_leader(const change_request& request, peer_id self,
-                                                                  peer_id leader, const member_history& history);
+                                                                  const member_history& history);
 
 /// The leader remembers no request. This asks whoever leads again and again, and each time that one takes the next
 /// step. So a change outlasts its leader. It ends as not done only if every question was answered, and none wrote an

@@ -62,7 +62,7 @@ change_step leader::change_members(const change_request& request) {
   auto step = plan_change(present, request);
   if (step.what != kind::next)
     return step;
-  if (const auto why = why_too_old(present, peer_.history.linked().too_old, request); !why.empty())
+  if (const auto why = why_disk_is_unknown(present, peer_.history.linked().unmet, request); !why.empty())
     return {kind::refused, why};
   if (request.what == change_request::kind::promote && !is_caught_up(request.id))
     return {kind::later, node_name(request.id) + phrases::not_connected + ", has no room, or has not caught up"};
@@ -94,7 +94,6 @@ change_step leader::request_transfer(const change_request& request) {
 
 change_step leader::begin_change(membership next) {
   // A cluster's first members are in no entry. So the first change logs only those, and its next step logs `next`.
-  // Once that entry is committed, releases that cannot change members are refused.
   if (const auto& present = peer_.history.newest(); present.version == 0)
     next = {present.cluster_id, 1, present.members};
   append_configuration(next);

@@ -11,10 +11,6 @@ namespace troupe {
 
 namespace {
 
-versioned_level supported_in(const level_report& report) {
-  return report.levels.supported;
-}
-
 // A node that is away may come back as an older program.
 versioned_level supported_now_in(const level_report& report) {
   return report.is_connected ? report.levels.supported : 0;
@@ -32,9 +28,9 @@ level_outcome prevented_by(peer_id id, const std::string& cause) {
 } // namespace
 
 level_agreement::level_agreement(peer_id self, const level_options& options)
-    : self_{self}, state_{options.detected, options.own}, wanted_{options.wanted}, founding_{options.is_founder
-                                                                                                 ? options.own.supported
-                                                                                                 : 1},
+    : self_{self}, state_{options.initial, options.own}, wanted_{options.wanted}, founding_{options.is_founder
+                                                                                                ? options.own.supported
+                                                                                                : 1},
       unasked_{options.unasked}, promised_at_start_{options.own.promised}, promising_{options.own.promised} {}
 
 // Reports come over two links, so an older one may arrive last.
@@ -65,11 +61,6 @@ void level_agreement::handle(level_event::applied event, const context&) {
 
 level_agreement::output level_agreement::decide(const level_state& before, const context& peer, instant now) {
   output out;
-  // The first release can neither change members nor promise.
-  if (!has_feature(state_.in_force, feature::call_entries)
-      && (peer.has_changed_members || has_feature(promising_, feature::level_entries)
-          || has_feature(lowest(peer.members, supported_in), feature::call_entries)))
-    state_.in_force = feature::call_entries;
   std::erase_if(requests_, [&](const auto& each) {
     auto outcome = outcome_of(each, peer, now);
     if (outcome && !outcome->is_in_force && covers(promising_, each.level)) {

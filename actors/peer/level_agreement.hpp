@@ -49,7 +49,6 @@ public:
     peer_id leader = {};
     /// The term in which this peer leads and has applied all earlier entries, or 0.
     term_number leading_term = {};
-    bool has_changed_members = false; ///< A change of members is committed.
   };
 
   struct output {

@@ -293,7 +293,7 @@ void peer_core::handle(const ticket_shown& joiner) {
 }
 
 void peer_core::handle(change_asked&& asked) {
-  if (const auto at_once = answer_without_leader(asked.request, state_.self, state_.leader, state_.history))
+  if (const auto at_once = answer_without_leader(asked.request, state_.self, state_.history))
     return peer_.emit(change_ended{asked.asker, *at_once});
   if (auto why = is_named_alone_ ? why_not_grow(state_.self, state_.history.latest(), asked.request) : ""; !why.empty())
     return peer_.emit(change_ended{asked.asker, {{change_result::kind::not_done, std::move(why)}}});
@@ -368,7 +368,7 @@ level_agreement::context peer_core::level_context() const {
       && (!state_.options.term_start_no_op || state_.log.has({state_.term(), feed_.applied_index()}));
   const auto running = raft_.has_begun() ? phase::running : phase::waiting;
   return {state_.history.latest(), raft_.is_stopped() ? phase::stopped : running, state_.leader,
-          is_ready ? state_.term() : term_number{}, state_.history.committed().version > 0};
+          is_ready ? state_.term() : term_number{}};
 }
 
 void peer_core::pass_on(const level_agreement::output& out) {
@@ -421,9 +421,8 @@ void peer_core::propose_due_hash() {
 // Any node may have operations waiting in a data group, so all nodes get the reports.
 void peer_core::report_evaluation() {
   if (const auto report = evaluations_.take_report()) {
-    for (const auto& each : for_all_releases(*report))
-      for (const auto& [id, address] : others_)
-        peer_.emit(make_forward(each, id));
+    for (const auto& [id, address] : others_)
+      peer_.emit(make_forward(*report, id));
     note_evaluation(*report);
   }
 }

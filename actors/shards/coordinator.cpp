@@ -257,8 +257,7 @@ void coordinator::handle(const evaluation_report& report) {
     out_.news.evaluation = report;
     for (const auto& [node, member] : roster_.members)
       if (report.leader == options_.self && relays_.relay_for_frames(node) != nobody)
-        for (const auto& each : for_all_releases(report))
-          send_frame(status_exchange::encode_evaluation(node, each));
+        send_frame(status_exchange::encode_evaluation(node, report));
   }
 }
 

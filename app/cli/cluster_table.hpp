@@ -16,13 +16,13 @@ struct reported_problem {
   std::string remedy;
 };
 
-/// Returns none for a node of release 0.2 or older.
+/// Returns the problems that the node reports.
 [[nodiscard]] std::vector<reported_problem> problems_in(const node_status& status);
 
 /// Returns each problem with its remedy, after an empty line.
 [[nodiscard]] std::string problems_text(const node_status& status);
 
-/// Returns the table and the problems, each after an empty line. It is empty for a node of release 0.2 or older.
+/// Returns the table and the problems, each after an empty line. It is empty if the node knows no members.
 [[nodiscard]] std::string cluster_table_text(const node_status& status);
 
 /// Returns one line for each of the node's notes on settings.

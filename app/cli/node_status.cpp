@@ -3,7 +3,6 @@
 #include "actors/link/hello.hpp"
 #include "messages/disk_space.hpp"
 #include "messages/library_names.hpp"
-#include "messages/phrases.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -14,13 +13,6 @@
 namespace troupe {
 
 namespace {
-
-/// Returns the feature level that a member is known to support. Release 0.3 neither reports it nor passes it on.
-feature_level level_supported_by(const nlohmann::json& member) {
-  if (const auto reported = member.value("supported_level", nlohmann::json{}); !reported.is_null())
-    return reported.get<feature_level>();
-  return member.at("last").is_null() ? 1 : 2;
-}
 
 std::string program_in_words(const nlohmann::json& status) {
   if (!status.contains("program_version"))
@@ -42,7 +34,7 @@ std::optional<node_status> read_status(const std::string& json) try {
   auto read = nlohmann::json::parse(json);
   node_status status;
   status.id = peer_id{read.at("id").get<std::uint64_t>()};
-  status.version = read.value("version", "");
+  status.version = read.at("version").get<std::string>();
   status.role = read.at("role").get<std::string>();
   status.term = term_number{read.at("term").get<std::uint64_t>()};
   status.leader = read.at("leader").is_null() ? nobody : peer_id{read.at("leader").get<std::uint64_t>()};
@@ -53,14 +45,14 @@ std::optional<node_status> read_status(const std::string& json) try {
   status.snapshot = log_index{read.at("snapshot").at("index").get<std::uint64_t>()};
   status.snapshot_bytes = read.at("snapshot").at("bytes").get<std::uint64_t>();
   status.is_disk_full = read.at("disk_full").get<bool>();
-  status.disk_full_cause = read.value("disk_full_cause", "");
-  status.has_say = read.at("has_say").get<bool>(); // Every release reports this name.
+  status.disk_full_cause = read.at("disk_full_cause").get<std::string>();
+  status.can_vote = read.at("can_vote").get<bool>();
   for (const auto& each : read.at("followers"))
     status.followers.push_back({peer_id{each.at("id").get<std::uint64_t>()},
                                 log_index{each.at("match").get<std::uint64_t>()}, each.at("lag").get<std::uint64_t>(),
-                                each.at("connected").get<bool>(), each.at("has_say").get<bool>()});
-  if (const auto waits_for = read.find("waits_for"); waits_for != read.end() && !waits_for->is_null())
-    status.waits_for = waits_for->get<std::string>(); // Release 0.1 does not report it.
+                                each.at("connected").get<bool>(), each.at("can_vote").get<bool>()});
+  if (const auto& waits_for = read.at("waits_for"); !waits_for.is_null())
+    status.waits_for = waits_for.get<std::string>();
   if (const auto found = read.find("tls"); found != read.end()) {
     status.tls = "nodes " + found->at("nodes").get<std::string>() + ", clients " + found->at("clients").get<std::string>()
         + ", valid until " + tls::date_of(found->at("expires_at").get<std::int64_t>());
@@ -69,19 +61,18 @@ std::optional<node_status> read_status(const std::string& json) try {
   for (const auto& each : read.value("members", nlohmann::json::array()))
     status.members += (status.members.empty() ? "" : ", ") + each.at("id").dump()
         + (each.at("role") == "voter" ? "" : " (" + each.at("role").get<std::string>() + ")");
-  if (read.contains("leader_heard_ago_ms"))
-    status.leader_heard_ago_ms = read.at("leader_heard_ago_ms").get<std::uint64_t>();
-  if (read.contains("feature_level"))
-    status.level = read.at("feature_level").get<feature_level>();
-  status.promised_level = read.value("promised_level", 1u);
-  status.supported_level = read.value("supported_level", 1u);
+  if (read.contains("age_ms"))
+    status.age_ms = read.at("age_ms").get<std::uint64_t>();
+  status.level = read.at("feature_level").get<feature_level>();
+  status.promised_level = read.at("promised_level").get<feature_level>();
+  status.supported_level = read.at("supported_level").get<feature_level>();
   for (const auto& each : read.value("cluster", nlohmann::json::array()))
-    if (level_supported_by(each) < status.supported_level)
+    if (const auto& level = each.at("supported_level"); level.is_null() || level < status.supported_level)
       status.not_upgraded = peer_id{each.at("id").get<std::uint64_t>()};
   status.is_embedded = read.value("embedded", false);
   status.program = program_in_words(read);
-  status.time_ahead_ms = read.value("time_ahead_ms", std::int64_t{0});
-  for (const auto& each : read.value("clocks_off", nlohmann::json::array()))
+  status.time_ahead_ms = read.at("time_ahead_ms").get<std::int64_t>();
+  for (const auto& each : read.at("clocks_off"))
     status.clocks_off.emplace_back(peer_id{each.at("id").get<std::uint64_t>()}, each.at("ahead_ms").get<std::int64_t>());
   status.json = json;
   return status;
@@ -96,7 +87,7 @@ std::string status_table_text(const node_status& status) {
       : ": node " + std::to_string(status.not_upgraded.value()) + " is not upgraded, or sends no reports";
   std::ostringstream out;
   out << "node      " << status.id.value() << '\n'
-      << "version   " << (status.version.empty() ? phrases::unreported_release : status.version) << '\n'
+      << "version   " << status.version << '\n'
       << "role      " << status.role << '\n'
       << "term      " << status.term.value() << '\n'
       << "leader    " << (status.leader == nobody ? "none" : std::to_string(status.leader.value())) << '\n'
@@ -111,9 +102,9 @@ std::string status_table_text(const node_status& status) {
       << '\n';
   if (!status.members.empty())
     out << "members   " << status.members << '\n';
-  if (status.level && status.waits_for.empty()) {
-    out << "level     " << *status.level;
-    if (status.promised_level > std::max<feature_level>(*status.level, 1))
+  if (status.waits_for.empty()) {
+    out << "level     " << status.level;
+    if (status.promised_level > std::max<feature_level>(status.level, 1))
       out << ", rising to " << status.promised_level
           << (status.leader == nobody ? ", or already there: only a leader can confirm that" : "");
     else if (status.promised_level < status.supported_level)
@@ -122,8 +113,8 @@ std::string status_table_text(const node_status& status) {
   }
   if (!status.program.empty())
     out << "program   " << status.program << '\n';
-  if (status.leader_heard_ago_ms)
-    out << "age       " << *status.leader_heard_ago_ms << " ms\n";
+  if (status.age_ms)
+    out << "age       " << *status.age_ms << " ms\n";
   if (!status.tls.empty())
     out << "tls       " << status.tls << '\n';
   if (!status.tls_warning.empty())
@@ -140,7 +131,7 @@ std::string status_table_text(const node_status& status) {
   }
   if (status.is_disk_full)
     out << "disk      " << full_disk_word(status.disk_full_cause) << ": commands are refused, reads go on\n";
-  if (!status.has_say)
+  if (!status.can_vote)
     out << "can_vote  no: its log was damaged, it neither votes nor leads until a leader has repaired it\n";
   if (status.followers.empty())
     return out.str();
@@ -149,7 +140,7 @@ std::string status_table_text(const node_status& status) {
     // Of one that has not answered this leader yet nothing is known.
     const bool is_known = each.connected || each.match > log_index{};
     out << std::setw(10) << each.id.value() << std::setw(14) << (is_known ? std::to_string(each.match.value()) : "?")
-        << std::setw(14) << (is_known ? std::to_string(each.lag) : "?") << std::setw(11) << (each.connected ? "yes" : "no") << (each.has_say ? "yes" : "no") << '\n';
+        << std::setw(14) << (is_known ? std::to_string(each.lag) : "?") << std::setw(11) << (each.connected ? "yes" : "no") << (each.can_vote ? "yes" : "no") << '\n';
   }
   return out.str();
 }
@@ -168,7 +159,7 @@ std::variant<node_status, no_status> status_in(const resp_reply& reply) {
     return no_status{true, reply.text};
   if (auto status = read_status(reply.text))
     return std::move(*status);
-  return no_status{true, "what answers there is not a troupe node"};
+  return no_status{true, "what answers there is not a troupe node of release 0.8 or later"};
 }
 
 std::variant<node_status, no_status> ask_status(resp_client& client, duration timeout) {

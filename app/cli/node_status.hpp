@@ -17,12 +17,12 @@ struct follower_status {
   log_index match;
   std::uint64_t lag = 0; ///< Entries of the leader's log that it is not known to have.
   bool connected = false;
-  bool has_say = true; ///< As far as it has told this leader.
+  bool can_vote = true; ///< As far as it has told this leader.
 };
 
 struct node_status {
   peer_id id;
-  std::string version; ///< Empty for releases 0.1 and 0.2, which do not report it.
+  std::string version;
   std::string role;
   term_number term;
   peer_id leader; ///< `nobody` if the node knows none.
@@ -34,13 +34,13 @@ struct node_status {
   std::uint64_t snapshot_bytes = 0;
   bool is_disk_full = false;
   std::string disk_full_cause;
-  bool has_say = true;                    ///< False: its log is to be repaired first.
+  bool can_vote = true;                   ///< False: its log is to be repaired first.
   std::vector<follower_status> followers; ///< Only from a leader.
   std::string waits_for;                  ///< Why its cluster is not founded yet; empty once it is.
   std::string tls;                        ///< Its modes and when its certificate expires; empty without TLS.
   std::string tls_warning;                ///< Empty unless that is soon.
   std::string members;                    ///< Their ids, with the roles of those that are no voters.
-  std::optional<feature_level> level;     ///< In force. Releases before 0.3 do not report it.
+  feature_level level = 1;                ///< In force.
   feature_level promised_level = 1;
   feature_level supported_level = 1;
   bool is_embedded = false; ///< The node runs in a program that uses the library.
@@ -48,7 +48,7 @@ struct node_status {
   peer_id not_upgraded; ///< A member that is not known to support that level; `nobody` if all do.
   std::int64_t time_ahead_ms = 0;
   std::vector<std::pair<peer_id, std::int64_t>> clocks_off; ///< How many milliseconds each is ahead.
-  std::optional<std::uint64_t> leader_heard_ago_ms;
+  std::optional<std::uint64_t> age_ms;
   std::string json;                       ///< As the node said it.
 };
 

@@ -15,7 +15,7 @@
 namespace troupe {
 
 /// Returns a connection to any node of `at`. With several, each gets a share of `timeout` for its first reply.
-/// The subcommands never wrap a command in `TROUPE.ONCE`: it would raise the feature level, and 0.2 lacks it.
+/// The subcommands never wrap a command in `TROUPE.ONCE`: it would raise the feature level.
 [[nodiscard]] cluster_connection connection_to(const endpoint_list& at, const server_access& access, duration timeout);
 
 /// Returns how a subcommand ends that has found no usable node.

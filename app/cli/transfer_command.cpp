@@ -53,7 +53,7 @@ exit_code await_new_leaders(tool_client& client, group_leaders former, const tra
     if (!former.empty() && std::chrono::steady_clock::now() >= until)
       return refuse_transfer(client, exit_code::failed,
                              "group " + std::to_string(former.begin()->first)
-                                 + " was not taken over in time; see troupe status. Nodes of release 0.3 ignore this");
+                                 + " was not taken over in time; see troupe status");
   }
   return exit_code::ok;
 }
@@ -94,7 +94,6 @@ exit_code run_transfer(const transfer_settings& settings) {
   const auto refuse = [&client](exit_code code, const std::string& words) {
     return refuse_transfer(client, code, words);
   };
-  // A follower forwards the request, but only if neither it nor the leader runs release 0.2.
   const auto before = client.choose([](const node_status& each) { return each.leader == each.id; });
   if (const auto* none = std::get_if<no_status>(&before); none != nullptr && !none->is_forbidden())
     return refuse(exit_code_of(*none), server_error(none->why));
@@ -110,9 +109,7 @@ exit_code run_transfer(const transfer_settings& settings) {
   if (answer.is_lost())
     return refuse(exit_code::unreachable, server_error(answer.text));
   if (!answer.is_ok())
-    return refuse(answer.is_error("CLUSTERDOWN") ? exit_code::no_leader : exit_code::failed,
-                  server_error(answer.text)
-                      + (answer.is_error("UNCERTAIN") ? "; a leader of release 0.2 must itself be in --at" : ""));
+    return refuse(answer.is_error("CLUSTERDOWN") ? exit_code::no_leader : exit_code::failed, server_error(answer.text));
   for (;;) {
     const auto said = status_in(client.call({"TROUPE", "STATUS"}));
     if (const auto* none = std::get_if<no_status>(&said))

@@ -30,15 +30,13 @@ exit_code run_upgrade(const upgrade_settings& settings) {
   const auto status = client.choose();
   if (const auto* none = std::get_if<no_status>(&status); none != nullptr && !none->is_forbidden())
     return fail(exit_code_of(*none), server_error(none->why));
-  const std::string older = "this node runs an older release; upgrade every member first";
+  // An older node would stop at its own level, and call that done.
   if (const auto* node = std::get_if<node_status>(&status); node != nullptr && is_older_release(node->version))
-    return fail(exit_code::failed, older); // It would stop at its own level, and call that done.
+    return fail(exit_code::failed, "this node runs an older release; upgrade every member first");
   const auto reply = client.call({"TROUPE", "FINISH-UPGRADE"});
   if (reply.is_lost())
     return fail(exit_code::unknown,
                 server_error(reply.text) + "; the level may rise, and it is safe to give the command again");
-  if (reply.text.starts_with("ERR unknown"))
-    return fail(exit_code::failed, older);
   if (reply.text.find(phrases::way_back_closed) != std::string::npos)
     return fail(exit_code::unknown, server_error(reply.text));
   if (reply.what != resp_reply::kind::integer)

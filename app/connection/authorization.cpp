@@ -19,7 +19,7 @@ constexpr std::string_view debug_disabled =
     "local "
     "connection, otherwise you need to set this option in the configuration file, and then restart the server.";
 
-/// Asks the leader for the cluster's users. A leader of release 0.1 answers with an error, which means there are none.
+/// Asks the leader for the cluster's users.
 class user_lookup final : public pending_command {
 public:
   explicit user_lookup(connection_state& connection) : asked_at_{connection.node.now} {

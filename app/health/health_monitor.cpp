@@ -2,7 +2,6 @@
 
 #include "actors/peer/member_clocks.hpp"
 #include "messages/disk_space.hpp"
-#include "messages/phrases.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -29,9 +28,7 @@ void health_monitor::note(const inbound_links& links) {
   for (const auto& [id, link] : links.members) {
     auto& one = members_[id];
     one.inbound = link;
-    if (link.is_of_old_release)
-      one.report.reset();
-    if (link.is_of_old_release || !link.is_up)
+    if (!link.is_up)
       one.clock_base.reset();
   }
 }
@@ -192,8 +189,6 @@ std::shared_ptr<const health_records> health_monitor::records(instant now) const
     record.reported_after = record.report ? one.reported_after : std::nullopt;
     if (one.report)
       record.release = one.report->release;
-    else if (one.inbound && one.inbound->is_of_old_release)
-      record.release = phrases::unreported_release;
     for (const auto& [event, at] : one.events)
       record.events.emplace_back(at, event.second);
     record.silent_for = one.outbound.silent_for;

@@ -19,17 +19,12 @@ constexpr std::size_t longest_report_text = 300;
 /// A report's times must be within this bound, so that their sums cannot overflow.
 constexpr std::int64_t largest_report_time = std::int64_t{1} << 60;
 
-/// Passes the members of a memory report that release 0.4 has, with two that only its leaders need.
-/// Those evict for a low `most_budget`, unless a view seems to hold the memory.
-template <class Report>
-void visit_memory(const auto& all, Report& of) {
-  bool is_view_held = of.is_guard_first();
-  std::int64_t used_without_views = of.used - (is_view_held ? 1 : 0);
-  all(of.limit, of.is_backstop, of.used, used_without_views, of.live_bytes, of.needed, is_view_held, of.margin,
-      of.most_budget, of.groups, of.replicas, of.wanted, of.wanting_group);
-  if constexpr (!std::is_const_v<Report>)
-    if (!of.is_backstop && used_without_views < of.used - 1)
-      of.used = used_without_views;
+/// Passes the first members of a memory report. Release 0.8 expects the two fillers `used_again` and `unused`.
+void visit_memory(const auto& all, auto& of) {
+  std::int64_t used_again = of.used;
+  bool unused = false;
+  all(of.limit, of.is_backstop, of.used, used_again, of.live_bytes, of.needed, unused, of.margin, of.most_budget,
+      of.groups, of.replicas, of.wanted, of.wanting_group);
 }
 
 /// Passes the members of a report, or of one of its parts, in their order on the wire.
@@ -41,7 +36,8 @@ void visit_members(Visitor& visit, Part& of) {
     all(of.release, of.role, of.term, of.leader, of.log_start, of.last, of.durable, of.commit, of.applied, of.can_vote,
         of.disk_free_bytes, of.full_disks, of.lacks_room, of.recent_sync, of.is_disk_slow, of.sync_pending_for,
         of.commit_count, of.commit_sum, of.stamp, of.wall_time, of.time_ahead, of.clock_errors, of.links, of.followers,
-        of.is_at_client_limit);
+        of.is_at_client_limit, of.supported_level, of.supported_version, of.wants_reports, of.replicas, of.memory,
+        of.terms, of.events);
   else if constexpr (std::is_same_v<plain, link_report>)
     all(of.peer, of.is_outbound_up, of.is_inbound_up, of.unchanged_for, of.messages, of.bytes, of.trouble, of.echo);
   else if constexpr (std::is_same_v<plain, replica_progress>)
@@ -60,32 +56,21 @@ void visit_members(Visitor& visit, Part& of) {
     all(of.first, of.second);
 }
 
-/// Passes the members that release 0.4 has appended.
-void visit_appended(auto& visit, auto& report) {
-  visit(report.supported_level);
-  visit(report.supported_version);
-  visit(report.wants_reports);
-  visit(report.replicas);
-  visit(report.memory);
-  visit(report.terms);
-  visit(report.events);
-}
-
-/// Passes the members of a memory report that follow those of release 0.4.
-void visit_memory_details(auto& visit, auto& of) {
+/// Passes a report as far as release 0.8 has it. Some members of its parts stand apart from those parts.
+void visit_report(auto& visit, auto& of) {
   const auto all = [&](auto&... members) { (visit(members), ...); };
-  for (auto& each : of.replicas)
-    all(each.applied, each.bytes);
-  all(of.resident, of.allowed, of.cache_limit, of.keys, of.expiring_keys, of.evicted_keys, of.max_memory,
-      of.max_memory_flag, of.policy_flag, of.policy, of.is_policy_set);
-}
-
-/// Passes the members that release 0.6 has appended.
-void visit_causes(auto& visit, auto& of) {
-  const auto all = [&](auto&... members) { (visit(members), ...); };
+  visit(of);
+  if (auto& memory = of.memory) {
+    for (auto& each : memory->replicas)
+      all(each.applied, each.bytes);
+    all(memory->resident, memory->allowed, memory->cache_limit, memory->keys, memory->expiring_keys,
+        memory->evicted_keys, memory->max_memory, memory->max_memory_flag, memory->policy_flag, memory->policy,
+        memory->is_policy_set);
+  }
   all(of.full_disk_cause, of.missing_file, of.snapshot_lacks_memory, of.certificate_ends_at, of.holds);
   for (auto& each : of.links)
     all(each.recent_breaks, each.last_break);
+  all(of.skipped_scripts, of.rolled_back);
 }
 
 struct report_writer {
@@ -214,15 +199,7 @@ const follower_report* health_report::follower(peer_id id) const {
 std::string encode(const health_report& report) {
   std::string bytes;
   report_writer write{wire_writer{bytes}};
-  write(report);
-  visit_appended(write, report);
-  if (report.memory && report.memory->counts_process)
-    return bytes;
-  if (report.memory)
-    visit_memory_details(write, *report.memory);
-  visit_causes(write, report);
-  write(report.skipped_scripts);
-  write(report.rolled_back);
+  visit_report(write, report);
   write(report.login);
   return bytes;
 }
@@ -230,19 +207,7 @@ std::string encode(const health_report& report) {
 std::optional<health_report> decode_health_report(std::string_view bytes) {
   health_report report;
   report_reader read{wire_reader{bytes}};
-  read(report);
-  if (!read.in.complete())
-    visit_appended(read, report);
-  if (report.memory && read.in.complete())
-    report.memory->counts_process = true;
-  else if (report.memory)
-    visit_memory_details(read, *report.memory);
-  if (!read.in.complete())
-    visit_causes(read, report);
-  if (!read.in.complete()) {
-    read(report.skipped_scripts);
-    read(report.rolled_back);
-  }
+  visit_report(read, report);
   if (read.in.complete())
     report.login.state = login_state::unreported;
   else

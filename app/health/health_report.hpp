@@ -74,21 +74,18 @@ struct health_report {
   std::vector<link_report> links;
   std::vector<follower_report> followers;
   bool is_at_client_limit = false;
-  // Release 0.3 ends here.
-  std::uint64_t supported_level = 0; ///< 0 from release 0.3.
-  bool wants_reports = false;        ///< Each receiver is to report at once.
+  std::uint64_t supported_level = 0;
+  bool wants_reports = false; ///< Each receiver is to report at once.
   std::vector<replica_progress> replicas;
   std::uint64_t supported_version = 1; ///< Of an embedding program.
   std::optional<memory_report> memory;
   std::vector<std::pair<log_index, term_number>> terms;
   std::vector<std::pair<std::int64_t, std::string>> events; ///< Log lines, with times like `stamp`.
-  // Release 0.5 ends here.
   disk_fault full_disk_cause = disk_fault::none;
   std::string missing_file;
   bool snapshot_lacks_memory = false;
   std::optional<std::int64_t> certificate_ends_at; ///< See `service_state`.
   std::vector<lasting_hold> holds;
-  // Release 0.6 ends here.
   std::uint64_t skipped_scripts = 0; ///< See `service_state`.
   std::vector<peer_id> rolled_back;  ///< In any group that it leads.
   // Release 0.8 ends here.

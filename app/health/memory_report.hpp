@@ -25,8 +25,6 @@ struct memory_report {
   std::vector<replica_size> replicas = {};
   std::int64_t wanted = 0;         ///< By the largest write that waits for eviction. 0: none does.
   std::uint64_t wanting_group = 0; ///< That write's.
-  /// The report is of release 0.4. It counts all memory as `used`, and ends here.
-  bool counts_process = false;
   std::int64_t resident = 0;
   std::int64_t allowed = 0;     ///< By the system. 0: unknown.
   std::int64_t cache_limit = 0; ///< The highest limit that a cache can have within that.

@@ -47,8 +47,7 @@ std::string differing_values(const memory_reports& nodes,
                              const std::function<std::string(const memory_report&)>& value_of) {
   std::map<std::string, std::vector<peer_id>> by_value;
   for (const auto& [id, each] : nodes)
-    if (!each.counts_process)
-      by_value[value_of(each)].push_back(id);
+    by_value[value_of(each)].push_back(id);
   std::string words;
   if (by_value.size() > 1)
     for (const auto& [value, ids] : by_value)
@@ -60,7 +59,7 @@ std::string differing_values(const memory_reports& nodes,
 std::string nodes_where(const memory_reports& nodes, const std::function<bool(const memory_report&)>& holds) {
   std::vector<peer_id> ids;
   for (const auto& [id, each] : nodes)
-    if (!each.counts_process && holds(each))
+    if (holds(each))
       ids.push_back(id);
   return ids.empty() ? "" : node_names(ids);
 }

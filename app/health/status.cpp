@@ -27,12 +27,11 @@ nlohmann::ordered_json or_null(const std::optional<T>& value) {
 }
 
 nlohmann::ordered_json memory_json(const memory_report& of) {
-  const auto if_known = [&](auto value) { return or_null(of.counts_process ? std::nullopt : std::optional{value}); };
   return {{"data_bytes", of.live_bytes},
           {"limit_bytes", of.is_backstop ? 0 : of.limit},
-          {"resident_bytes", if_known(of.resident)},
-          {"keys", if_known(of.keys)},
-          {"evicted_keys", if_known(of.evicted_keys)}};
+          {"resident_bytes", of.resident},
+          {"keys", of.keys},
+          {"evicted_keys", of.evicted_keys}};
 }
 
 nlohmann::ordered_json member_json(const member_health& one, const node_status& status) {
@@ -54,14 +53,14 @@ nlohmann::ordered_json member_json(const member_health& one, const node_status& 
   json["durable"] = reported(report.durable.value());
   json["commit"] = reported(report.commit.value());
   json["applied"] = reported(report.applied.value());
-  json["groups"] = report.supported_level > 0 ? nlohmann::ordered_json::array() : nlohmann::ordered_json{};
+  json["groups"] = reported(nlohmann::ordered_json::array());
   for (const auto& each : report.replicas)
     json["groups"].push_back(
         {{"id", each.group.value()}, {"last", each.last.value()}, {"applied", each.applied.value()}});
   json["report_age_ms"] = nullptr;
   if (const auto after = one.member.id == status.peer.id ? status.now : one.reported_after)
     json["report_age_ms"] = std::chrono::ceil<std::chrono::milliseconds>(status.now - *after).count();
-  json["supported_level"] = or_null(report.supported_level > 0 ? std::optional{report.supported_level} : std::nullopt);
+  json["supported_level"] = reported(report.supported_level);
   if (report.supported_version > 1)
     json["supported_version"] = report.supported_version;
   json["lag"] = or_null(one.lag);

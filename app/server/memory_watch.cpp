@@ -37,12 +37,6 @@ std::int64_t evictable_bytes(const memory_report& node, kv::eviction_policy poli
   return as_memory_size(key_bytes * (kv::is_volatile(policy) ? node.expiring_keys : node.keys));
 }
 
-bool gets_any_copy(const node_state& node, peer_id target) {
-  return node.shards && std::ranges::any_of(node.shards->view->map->moves, [&](const auto& each) {
-           return sharding::gets_copy(*node.shards->view->map, each.second, target);
-         });
-}
-
 bool has_member(const data_group& group, peer_id node) {
   return std::ranges::any_of(group.members, [node](const auto& each) { return each.id == node; });
 }
@@ -358,16 +352,11 @@ void memory_watch::note_leader(peer_id leader) {
   renew();
 }
 
-// A leader of release 0.4 does not report its flag, but its limits show it.
 void memory_watch::follow_policy() {
   const auto leader = node_.memory.find(leader_);
   if (leader == node_.memory.end())
     return;
-  auto policy = kv::eviction_policy_of(leader->second.policy_flag);
-  if (leader->second.counts_process)
-    for (const auto& each : node_.stores.accounts)
-      if (each.limits.policy != 0 && each.limits.policy < kv::eviction_policy_names.size())
-        policy = static_cast<kv::eviction_policy>(each.limits.policy);
+  const auto policy = kv::eviction_policy_of(leader->second.policy_flag);
   node_.settings.follow_policy(policy.value_or(node_.settings.flags().policy));
 }
 
@@ -454,9 +443,6 @@ std::vector<memory_report> memory_watch::reports_of(const known_group& group) co
     if (found == node_.memory.end())
       continue;
     auto& report = reports.emplace_back(found->second);
-    // The target of a move waits until the leaders have counted its reservation, which is part of `used`.
-    if (report.counts_process && !report.is_backstop && !report.is_limit_too_low() && !gets_any_copy(node_, voter))
-      report.used = report.live_bytes;
     for (const auto& [id, other] : node_.memory)
       if (id.value() != node_.home.node)
         take_newer_sizes(report, other.replicas);

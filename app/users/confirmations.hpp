@@ -11,7 +11,6 @@
 namespace troupe::users {
 
 /// Returns a `users_query` that also reports: `node` enforces `version`. It asks whether all of `others` do so.
-/// Release 0.2 ignores both parts.
 [[nodiscard]] std::string confirming_query(std::uint64_t version, std::uint64_t node,
                                            std::span<const std::uint64_t> others = {});
 

@@ -160,7 +160,8 @@ TEST_CASE("a fresh node that a founded cluster knows by another disk must end, w
 
 TEST_CASE("a fresh node joins members that were founded before that was noted, once it hears all") {
   node_one one;
-  auto old = introduce({"blue", peer_id{2}, disk(2), 1, {7}}, peer_id{1}, 1);
+  const member_disks disks{{peer_id{1}, uuid{}}, {peer_id{2}, disk(2)}, {peer_id{3}, uuid{}}};
+  const auto old = introduce({"blue", peer_id{2}, disk(2), 1, {7}}, peer_id{1}, {founding_step::founded, disks});
   CHECK_FALSE(one.core.step(founding_answer{peer_id{2}, old}, one.now).begin);
   const auto out = one.hears(3, 3, fresh);
   CHECK(out.begin);

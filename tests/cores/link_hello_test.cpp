@@ -12,6 +12,9 @@ const uuid disk_two{{0x01, 0x23, 0x45, 0x67, 0x89, 0xab, 0xcd, 0xef, 0xfe, 0xdc,
 const link_identity me{"blue", peer_id{1}, {1, 1}, 4, {1}};
 const acquaintances known{{peer_id{2}, acquaintance{disk_two, 9}}, {peer_id{3}, std::nullopt}};
 
+/// Where a hello has its boot: behind magic, version, role, two ids and the disk.
+constexpr std::size_t at_boot = 4 + 2 + 1 + 8 + 8 + 16;
+
 /// What node `id` says to node 1.
 hello from(std::uint64_t id, const uuid& disk) {
   return introduce({"blue", peer_id{id}, disk, 9, {9}}, peer_id{1});
@@ -51,23 +54,19 @@ TEST_CASE("an introduction that lacks a byte, or has one too many, is none") {
   for (std::size_t length = 0; length < bytes.size(); ++length)
     CHECK_FALSE(decode_hello(bytes.substr(0, length)));
   CHECK_FALSE(decode_hello(bytes + 'x'));
-  said.version = 1; // The cluster's name comes last.
   said.boot = start_ids_kept;
   said.start_ids.assign(start_ids_kept, 7);
   const auto bytes_of_many = encode(said);
   CHECK(decode_hello(bytes_of_many)->start_ids.size() == start_ids_kept);
-  auto of_one_life_more = bytes_of_many.substr(0, bytes_of_many.size() - 2 - said.cluster.size() - 8 * start_ids_kept - 1);
-  of_one_life_more.push_back(static_cast<char>(start_ids_kept + 1));
-  of_one_life_more.append(8 * (start_ids_kept + 1), 'l');
-  of_one_life_more.append("\4\0blue", 6);
+  auto of_one_life_more = bytes_of_many;
+  ++of_one_life_more[at_boot];
+  ++of_one_life_more[at_boot + 8];
+  of_one_life_more.insert(at_boot + 9, 8, 'l');
   CHECK_FALSE(decode_hello(of_one_life_more));
 }
 
 TEST_CASE("a hello of no boot, of no life, of more lives than boots, or of life 0 is none") {
-  auto words = from(2, disk_two);
-  words.version = 1;
-  const auto said = encode(words);
-  const auto at_boot = said.size() - 2 - 4 - 8 - 1 - 8;
+  const auto said = encode(from(2, disk_two));
   const auto with = [&](std::size_t at, char value) {
     auto changed = said;
     changed[at] = value;
@@ -232,16 +231,10 @@ TEST_CASE("a uuid reads as it is written") {
   CHECK_FALSE(parse_uuid("01234567-89ab-cdef-fedc-ba98765432100"));
 }
 
-TEST_CASE("a hello of version 4 states feature levels, and older versions imply them") {
+TEST_CASE("a hello states feature levels") {
   const link_identity two{"blue", peer_id{2}, disk_two, 1, {1}, 0, {}, {}, {3, 2}};
-  const auto levels_in = [&](std::uint16_t version) {
-    return decode_hello(encode(introduce(two, peer_id{1}, version))).value().levels;
-  };
-  CHECK(levels_in(4) == node_levels{3, 2});
-  CHECK(levels_in(3) == node_levels{1, 1});
-  CHECK(levels_in(2) == node_levels{1, 1});
-  CHECK(levels_in(1) == node_levels{0, 0});
   auto words = introduce(two, peer_id{1});
+  CHECK(decode_hello(encode(words)).value().levels == node_levels{3, 2});
   for (const auto wrong : {node_levels{1, 2}, node_levels{2, 0}}) {
     words.levels = wrong;
     CHECK_FALSE(decode_hello(encode(words)));

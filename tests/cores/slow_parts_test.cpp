@@ -1,7 +1,7 @@
 // Slow disks, appliers that lag, and followers that were rolled back (docs/decisions/0047-slow-parts.md).
 #include "actors/peer/handover_wait.hpp"
-#include "troupe/message_codec.hpp"
 #include "tests/cores/lone_peer.hpp"
+#include "troupe/message_codec.hpp"
 
 #include <map>
 #include <set>

@@ -148,9 +148,8 @@ TEST_CASE_FIXTURE(served_pair, "A new cluster of servers rises to the highest le
 
 TEST_CASE_FIXTURE(served_pair, "An upgraded cluster of servers rises on request, and can go back until then") {
   start(0, 1);
-  CHECK(notifications_until(0, 0) == std::vector{level_state{0, {1, 1}}});
+  CHECK(notifications_until(0, 1) == std::vector{level_state{1, {1, 1}}});
   start(1, 1);
-  CHECK(notifications_until(0, 1).back() == level_state{1, {1, 1}});
   CHECK(eventually([&] { return request_at(1, 1).is_in_force; }));
 
   start(0, 2);

@@ -219,17 +219,6 @@ TEST_CASE("A new disk is not called full because a leader remembers the one that
   CHECK(three.problems(3).empty());
 }
 
-TEST_CASE("A member of release 0.2 sends no reports, and is no problem") {
-  virtual_cluster three;
-  three.nodes[3].is_of_old_release = true;
-  three.run(10s);
-  CHECK(three.problems(2).empty());
-  const auto old = three.seen_by(2).members()[2];
-  CHECK(old.release == "0.2 or older");
-  CHECK(old.role == "follower");
-  CHECK(old.lag == 0U);
-}
-
 TEST_CASE("A report survives the wire without its control characters, and a cut one is refused") {
   resp::health_report report;
   report.release = "0.3\033[2J";
@@ -245,11 +234,8 @@ TEST_CASE("A report survives the wire without its control characters, and a cut 
   CHECK(encode(*read) == encode(report));
   const auto end_of_0_8 = bytes.size() - bytes_of_0_9;
   CHECK(resp::decode_health_report(bytes.substr(0, end_of_0_8)).value().login.state == resp::login_state::unreported);
-  const auto end_of_0_5 = bytes.size() - cause_bytes(1);
   for (std::size_t size = 0; size < bytes.size(); ++size)
-    CHECK(resp::decode_health_report(bytes.substr(0, size)).has_value()
-          == (size == end_of_0_8 || size == end_of_0_8 - bytes_of_0_7 || size == end_of_0_5
-              || size == end_of_0_5 - appended_bytes));
+    CHECK(resp::decode_health_report(bytes.substr(0, size)).has_value() == (size == end_of_0_8));
 }
 
 TEST_CASE("A wait ends when all have applied what any log held, by reports from after its start") {
@@ -275,10 +261,9 @@ TEST_CASE("A wait ends when all have applied what any log held, by reports from 
     three.run(1s);
   }
   CHECK(missing().empty());
-  CHECK(watch.unchecked().empty());
 }
 
-TEST_CASE("A wait covers each data group, and names the members that are too old to report theirs") {
+TEST_CASE("A wait covers each data group") {
   virtual_cluster three;
   const auto began = three.now;
   applied_watch watch;
@@ -294,16 +279,6 @@ TEST_CASE("A wait covers each data group, and names the members that are too old
   CHECK(missing() == "node 2 has applied 9 of 50 entries of group 7");
   three.at(2).replicas = {{group_id{7}, log_index{50}, log_index{50}}};
   CHECK(missing().empty());
-  CHECK(watch.unchecked().empty());
-
-  three.at(2).replicas.clear();
-  three.nodes[2].is_of_0_3 = true;
-  three.at(2).applied = log_index{99};
-  CHECK(missing() == "node 2 has applied 99 of 100 entries");
-  three.at(2).applied = log_index{100};
-  three.nodes[1].is_of_old_release = true;
-  CHECK(missing().empty());
-  CHECK(watch.unchecked() == std::set<std::uint64_t>{1, 2});
 }
 
 TEST_CASE("Status suggests upgrade finish only if every member supports the level") {
@@ -319,9 +294,6 @@ TEST_CASE("Status suggests upgrade finish only if every member supports the leve
     return table.substr(at, table.find('\n', at) - at);
   };
   CHECK(level_line() == "level     2; this node supports 3: see troupe upgrade finish --help");
-  SUBCASE("release 0.3") {
-    three.nodes[3].is_of_0_3 = true;
-  }
   SUBCASE("--max-feature-level") {
     three.at(3).supported_level = 2;
   }

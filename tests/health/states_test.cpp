@@ -177,7 +177,6 @@ TEST_CASE("Status names every state in which commands fail or wait, and the manu
 
 TEST_CASE("Short holds, single refusals, rare breaks and a busy applier are no problems") {
   virtual_cluster three;
-  three.nodes[2].is_of_0_5 = true;
   auto& service = three.nodes[1].service;
   for (int second = 0; second < 100; ++second) {
     service = {.client_deadline = 5s};

@@ -20,28 +20,14 @@ namespace troupe::diagnosis_test {
 using namespace std::chrono_literals;
 using lines = std::vector<std::string>;
 
-/// The bytes that release 0.4 appends to the report of an unsharded node without terms and events.
-inline constexpr std::size_t appended_bytes = 108;
-
-/// The bytes that release 0.7 appends to the report of a healthy node.
-inline constexpr std::size_t bytes_of_0_7 = 10;
-
-/// The bytes that release 0.9 appends.
+/// The bytes that release 0.9 appends to a report.
 inline constexpr std::size_t bytes_of_0_9 = 3;
-
-/// Returns the bytes that releases from 0.6 on append to the report of a healthy node.
-constexpr std::size_t cause_bytes(std::size_t links) {
-  return 15 + 10 * links + bytes_of_0_7 + bytes_of_0_9;
-}
 
 struct virtual_node {
   peer_state peer;
   resp::health_monitor monitor;
   std::int64_t clock_ahead = 0;
   bool is_running = true;
-  bool is_of_old_release = false;
-  bool is_of_0_3 = false;
-  bool is_of_0_5 = false;
   resp::service_state service;                   ///< It is sent before each step.
   std::map<std::uint64_t, std::uint64_t> breaks; ///< Of its links, by their other end.
   bool is_importing = false;
@@ -96,20 +82,16 @@ struct virtual_cluster {
           if (other != id) {
             node.monitor.note(
                 link_traffic{peer_id{other}, is_up(id, other), 1, 1, 1, 7s, "", node.breaks[other], "no sign of life"});
-            inbound.members[peer_id{other}] = {is_up(other, id), its.is_of_old_release, 7s};
+            inbound.members[peer_id{other}] = {is_up(other, id), 7s};
           }
         node.monitor.note(inbound);
         node.monitor.note(node.service);
-        auto out = node.monitor.step(node.peer, now.time_since_epoch() / 1us + node.clock_ahead, now);
-        out.report.resize(out.report.size()
-                          - (node.is_of_0_3       ? appended_bytes + cause_bytes(2)
-                                 : node.is_of_0_5 ? cause_bytes(2)
-                                                  : 0));
+        const auto out = node.monitor.step(node.peer, now.time_since_epoch() / 1us + node.clock_ahead, now);
         for (const auto& line : out.lines)
           node.log.push_back(line.text);
         now += 10ms;
         for (auto& [other, its] : nodes)
-          if (other != id && is_up(id, other) && !node.is_of_old_release)
+          if (other != id && is_up(id, other))
             its.monitor.note(health_frame{out.report, peer_id{id}}, now);
       }
   }

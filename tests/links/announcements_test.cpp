@@ -1,4 +1,4 @@
-// Links carry the address at which each node serves clients, except to and from release 0.2.
+// Links carry the address at which each node serves clients.
 #include "tests/links/host.hpp"
 #include "tests/links/raw_end.hpp"
 
@@ -31,7 +31,7 @@ TEST_CASE("an announcement goes out on an open link, and on each later one") {
   CHECK(door.welcome(second_node).hear_past_pings() == expected);
 }
 
-TEST_CASE("the program receives a member's announcement, the end of its link, and its return to release 0.2") {
+TEST_CASE("the program receives a member's announcement, and the end of its link") {
   host one{options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", free_port()}}});
   announce_first(one);
@@ -42,10 +42,6 @@ TEST_CASE("the program receives a member's announcement, the end of its link, an
   REQUIRE(end.say(link_frame::announcement, encode(of_second) + 'x'));
   CHECK(end.hear_closing().reason == link_refusal::malformed);
   CHECK(await<announcements>(one.local).members.at(peer_id{2}) == announced_member{of_second, false});
-
-  auto older = raw_end::dial(one.door.bound.port);
-  REQUIRE(older.say(link_frame::hello, encode(introduce(second_node, peer_id{1}, 3))));
-  CHECK(await<announcements>(one.local).members.empty());
 }
 
 } // namespace troupe::testing::announcements_test

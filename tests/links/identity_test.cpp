@@ -41,7 +41,7 @@ TEST_CASE("a node that speaks another version is refused, and both versions are 
   words.version = 9;
   const auto answer = answer_to(words);
   CHECK(answer.reason == link_refusal::wrong_version);
-  CHECK(mentions(answer.words, "from version 1 to version 5"));
+  CHECK(mentions(answer.words, "speaks version 5"));
   CHECK(mentions(answer.words, "version 9"));
 }
 

@@ -75,25 +75,4 @@ TEST_CASE("a promise that is made during the handshake follows it") {
   CHECK(end.hear_past_pings() == std::pair{link_frame::promise, encode_level(2)});
 }
 
-TEST_CASE("a node of link version 3 counts as level 1, and is sent no promise or announcement") {
-  raw_door door;
-  host one{supporting_level_2()};
-  one.open({{peer_id{2}, {"127.0.0.1", door.port()}}});
-  for (auto version = protocol_version; version > 3; --version) {
-    auto refused = door.accept();
-    REQUIRE(refused.hear());
-    REQUIRE(refused.say(link_frame::closing, encode_closing({link_refusal::wrong_version, "from 1 to 3"})));
-    REQUIRE(refused.is_closed_by_other());
-  }
-  auto end = door.accept();
-  CHECK(decode_hello(end.hear().value().second).value().version == 3);
-  REQUIRE(end.say(link_frame::hello_ack, encode(introduce(second_node({}), peer_id{1}, 3))));
-  one.await_up(2);
-  expect_report(one, {1, 1}, false);
-  one.tell(2, level_state{1, {2, 2}});
-  one.tell(2, announcement{{"127.0.0.1", 7001}, "one"});
-  one.tell(2, heartbeat(1, 2, 7));
-  CHECK(end.hear_past_pings().first == static_cast<link_frame>(message_type::append_entries));
-}
-
 } // namespace troupe::testing::levels_test

@@ -1,4 +1,4 @@
-// Nodes of the first release speak version 1 of the link, and refuse any other to the byte.
+// Releases before 0.7 speak older versions of the link, and are refused with the upgrade step.
 #include "tests/links/host.hpp"
 #include "tests/links/raw_end.hpp"
 
@@ -19,64 +19,40 @@ std::string bytes_of(std::string_view digits) {
   return bytes;
 }
 
-/// Node 2 to node 1, and node 1's answer.
+/// Node 2 to node 1.
 const auto old_hello = bytes_of("3e0000002156be7a01000000000000003e0000005452504c010001020000000000000001000000000000"
                                 "00d15c00000000000000000000000000020100000000000000011400000000000000040074657374");
-const auto old_answer = bytes_of("3e000000c97f920802000000000000003e0000005452504c010001010000000000000002000000000000"
-                                 "00d15c00000000000000000000000000010100000000000000010a00000000000000040074657374");
 /// Node 2 to a caller that speaks version 2.
 const auto old_refusal = bytes_of("3d0000002382d48405000000000000003d000000020039006e6f6465203220737065616b732070726f74"
                                   "6f636f6c2076657273696f6e20312c20746865206f7468657220656e642076657273696f6e2032");
 
-/// Plays a node of the first release at its door, as it meets a newer one: refuses versions 5 to 2, and hears
-/// version 1.
-raw_end welcome_as_old(raw_door& door) {
-  for (const int version : {5, 4, 3, 2}) {
-    auto first = door.accept();
-    CHECK(decode_hello(first.hear().value().second)->version == version);
-    REQUIRE(first.say(old_refusal));
-    CHECK(first.is_closed_by_other());
-  }
-  auto second = door.accept();
-  const auto words = second.hear().value();
-  CHECK(words.first == link_frame::hello);
-  CHECK(words.second == encode(introduce(options_of(1).me, peer_id{2}, 1)));
-  REQUIRE(second.say(link_frame::hello_ack, encode(introduce(old_two, peer_id{1}, 1))));
-  return second;
-}
-
 } // namespace
 
-TEST_CASE("a node of the first release is answered in its own version, to the byte") {
+TEST_CASE("a caller of an older version is refused with the upgrade step") {
   host one{options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", free_port()}}});
   auto end = raw_end::dial(one.door.bound.port);
-  REQUIRE(end.say(old_hello));
-  CHECK(end.hear_bytes(old_answer.size()) == old_answer);
-  REQUIRE(end.say(encode(heartbeat(2, 1, 5))));
-  CHECK(await<append_entries>(one.local).number == 5);
+  SUBCASE("version 1") {
+    REQUIRE(end.say(old_hello));
+  }
+  SUBCASE("version 4") {
+    REQUIRE(end.say(link_frame::hello, encode(introduce(old_two, peer_id{1}, 4))));
+  }
+  const auto notice = end.hear_closing();
+  CHECK(notice.reason == link_refusal::wrong_version);
+  CHECK(notice.words.ends_with("to release 0.8 first, or stop all nodes and start them with the new program"));
 }
 
-TEST_CASE("a node that is refused for its version asks again in version 1, and in its own when the link is made anew") {
+TEST_CASE("a node that an older release refuses reports that, and links once the other end is upgraded") {
   raw_door door;
   host one{options_of(1)};
   one.open({{peer_id{2}, {"127.0.0.1", door.port()}}});
   {
-    auto old = welcome_as_old(door);
-    one.await_up(2);
-    one.tell(2, heartbeat(1, 2, 7));
-    CHECK(old.hear_past_pings().first == static_cast<link_frame>(message_type::append_entries));
+    auto old = door.accept();
+    REQUIRE(old.hear());
+    REQUIRE(old.say(old_refusal));
+    CHECK(await<link_refused>(one.listener).reason == link_refusal::wrong_version);
   }
-  auto old = welcome_as_old(door);
+  const auto upgraded = door.welcome(old_two);
   one.await_up(2);
-}
-
-TEST_CASE("a caller of version 2 is answered in version 2") {
-  host one{options_of(1)};
-  one.open({{peer_id{2}, {"127.0.0.1", free_port()}}});
-  auto end = raw_end::dial(one.door.bound.port);
-  REQUIRE(end.say(link_frame::hello, encode(introduce(old_two, peer_id{1}, 2))));
-  const auto answer = end.hear();
-  REQUIRE(answer);
-  CHECK(decode_hello(answer->second)->version == 2);
 }

@@ -141,8 +141,6 @@ TEST_CASE("client: a write that fails reports whether it may have run") {
   CHECK(write_at({"-BUSY wait", "-OOM full"}).text == "OOM full");
   CHECK(write_at({hang_up, "-CLUSTERDOWN nothing was done"}, 500ms).is_error("UNCERTAIN"));
   CHECK(write_at({stay_silent}, 500ms).is_error("UNCERTAIN"));
-  CHECK(
-      write_at({"-ERR unknown command 'TROUPE.ONCE', with args"}).text.ends_with("upgrade every node to release 0.3"));
   const auto nowhere = patient_with({unused_address(), unused_address()}).write({"INCR", "n"}, 100ms);
   CHECK(nowhere.is_error("CLUSTERDOWN"));
   CHECK(nowhere.text.ends_with("nothing was done"));

@@ -89,7 +89,7 @@ TEST_CASE_FIXTURE(slow_disk,
   CHECK(disk.durable_last() == log_index{4});
 }
 
-// A re-elected leader of the first release would take it for a round of its present term.
+// A re-elected leader must not take it for a round of its present term.
 TEST_CASE("A follower echoes no read round of an earlier term") {
   lone_peer peer{1, 3, remembers({1}, 5)};
   for (const std::uint64_t term : {4, 5}) {

@@ -18,7 +18,7 @@ struct member {
   }
 
   level_agreement::output step(const auto& event) {
-    return core.step(event, {members, raft, peer_id{2}, leading_term, has_changed_members}, now);
+    return core.step(event, {members, raft, peer_id{2}, leading_term}, now);
   }
   level_agreement::output report(std::uint8_t id, node_levels levels, bool is_connected = true) {
     return step(level_report{peer_id{id}, uuid{{id}}, levels, is_connected});
@@ -35,7 +35,6 @@ struct member {
   membership members;
   phase raft = phase::running;
   term_number leading_term;
-  bool has_changed_members = false;
   instant now;
 };
 
@@ -181,22 +180,6 @@ TEST_CASE("A request that runs out of time names the cause") {
   CHECK(one.step(level_event::tick{})
             .replies.at(0)
             .outcome.why_not.starts_with("the node has stopped; the way back is closed"));
-}
-
-TEST_CASE("Level 1 is in force once no member runs the first release, or once members have changed") {
-  member one{{{1, 1}, 0}};
-  CHECK_FALSE(one.step(level_event::applied{1}).changed);
-  CHECK_FALSE(one.report(2, {1, 1}, false).changed);
-  CHECK_FALSE(one.report(3, {0, 0}).changed);
-  CHECK(one.request(1).replies.at(0).outcome.prevented_by == peer_id{3});
-  CHECK(one.report(3, {1, 1}).changed == level_state{1, {1, 1}});
-  CHECK_FALSE(one.report(3, {0, 0}).changed);
-
-  member changed{{{1, 1}, 0}};
-  changed.members.version = 1;
-  CHECK_FALSE(changed.step(level_event::tick{}).changed); // The next leader may cut that entry off.
-  changed.has_changed_members = true;
-  CHECK(changed.step(level_event::tick{}).changed == level_state{1, {1, 1}});
 }
 
 } // namespace troupe::level_agreement_test

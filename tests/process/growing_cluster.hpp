@@ -17,9 +17,15 @@ struct growing_cluster : real_cluster {
   using words = std::vector<std::string>;
 
   explicit growing_cluster(std::uint64_t founders, const words& flags = {}, const std::string& program = troupe_program)
-      : real_cluster{founders, flags, program}, flags{testing::patient(flags)} {
+      : growing_cluster{not_started{}, founders, flags, program} {
     start_all();
     await_level();
+  }
+
+  struct not_started {};
+  growing_cluster(not_started, std::uint64_t founders, const words& flags = {},
+                  const std::string& program = troupe_program)
+      : real_cluster{founders, flags, program}, flags{testing::patient(flags)} {
     const auto ports = testing::free_ports(14);
     for (auto id = founders + 1; id <= 6; ++id) {
       auto& next = joiners[id];

@@ -8,11 +8,11 @@
 
 namespace troupe {
 
-/// Returns whether every node replies, and is at the highest level that it supports. Releases before 0.3 report none.
+/// Returns whether every node replies, and is at the highest level that it supports.
 [[nodiscard]] inline bool has_highest_level(demo_cluster& cluster) {
   return std::ranges::all_of(cluster.members(), [&](const demo_cluster::member& each) {
     const auto status = cluster.status_of(each.id);
-    return status && (!status->level || *status->level >= status->supported_level);
+    return status && status->level >= status->supported_level;
   });
 }
 

@@ -90,7 +90,7 @@ struct shard_view {
   std::map<std::pair<group_id, peer_id>, replica_health> health; ///< Of each member of each group in `map`.
   std::set<group_id> ahead;                ///< The groups whose time is ahead of their members' clocks.
   std::map<group_id, peer_state> replicas; ///< This node's, at most a second old.
-  /// Of the replicas at connected nodes. Release 0.3 reports none.
+  /// Of the replicas at connected nodes.
   std::map<std::pair<group_id, peer_id>, replica_figures> figures;
   shard_sizes sizes;                            ///< See `cluster_picture::sizes`.
   std::set<std::pair<group_id, peer_id>> ready; ///< The replicas that could serve at once as leader.

@@ -221,7 +221,7 @@ cluster_facts cluster_picture::facts(const shard_map& map, const membership& ros
   return known;
 }
 
-// No relay brings the reports of release 0.3, or those behind one-way links. A follower then vouches for its leader,
+// No relay brings the reports from behind one-way links. A follower then vouches for its leader,
 // while it receives from that node. A connected node reports by itself what it leads.
 void cluster_picture::describe_service(shard_view& view) const {
   for (const auto& [id, node] : connected_)
@@ -238,7 +238,7 @@ void cluster_picture::describe_service(shard_view& view) const {
       view.unserved.insert(view.unserved.end(), shard);
 }
 
-// The leader knows best. But a group may have none, or one of a release before 0.6, which does not report this.
+// The leader knows best. But a group may have none.
 std::vector<peer_id> cluster_picture::disks_that_stop(group_id id, const data_group& group) const {
   std::vector<peer_id> full;
   std::size_t with_room = 0;

@@ -30,7 +30,7 @@ public:
   /// Returns the bytes per second for each node; 0 if writers are not slowed.
   [[nodiscard]] std::uint64_t pace() const { return pace_; }
   [[nodiscard]] std::uint64_t moved_bytes() const { return moved_bytes_; }
-  /// Returns whether the built copy has come no closer for five seconds. Nodes of release 0.3 keep no pace.
+  /// Returns whether the built copy has come no closer for five seconds.
   [[nodiscard]] bool is_stuck(instant now) const;
 
 private:

@@ -28,7 +28,7 @@ public:
   void note_direct(peer_id node, instant now);
   /// Called when a frame of `node` arrives through `relay`.
   void note_relayed(peer_id node, peer_id relay, instant now);
-  /// Takes the `senders` that `node` has reported. Release 0.3 reports none, and never relays.
+  /// Takes the `senders` that `node` has reported.
   void note_senders(peer_id node, const std::set<peer_id>& senders);
   /// Called when the link from `node` has closed.
   void disconnect(peer_id node);

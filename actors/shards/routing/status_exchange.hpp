@@ -14,8 +14,7 @@
 ///     4 | group | from | to (a `transfer_order`)
 ///     5 | group | an `evaluation_report`, for a node that the leader's own message cannot reach
 ///
-/// Release 0.3 ignores frames 3 to 5 and the further fields, and later releases skip unknown tags. A missing field
-/// keeps its default.
+/// A receiver skips unknown tags. A missing field keeps its default.
 #pragma once
 
 #include "actors/shards/group/operations.hpp"

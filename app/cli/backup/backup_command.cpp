@@ -64,7 +64,7 @@ public:
       return refuse(exit_code::ok,
                     "an import is under way, so this backup may lack keys of its source. It does not count as the last "
                     "backup");
-    // The backup is good without this record, which older releases do not keep. Full disks refuse it for long.
+    // The backup is good without this record. Full disks refuse it for long.
     patient_client hasty{settings_.at, settings_.access, short_timeout()};
     const auto recorded = hasty.ask({"TROUPE", "BACKUP", "DONE"});
     if (!recorded.is_ok() && settings_.keep > 0)
@@ -123,9 +123,7 @@ private:
       return refuse(exit_code::unreachable, to_string(settings_.at) + ": " + server_error(why.text));
     if (why.text.find("unknown") != why.text.npos && why.text.find("command") != why.text.npos)
       return refuse(exit_code::failed,
-                    to_string(settings_.at)
-                        + ": the server does not know TROUPE BACKUP: it is no node of Troupe, or of "
-                          "an older release; upgrade all nodes first");
+                    to_string(settings_.at) + ": the server does not know TROUPE BACKUP: it is no node of Troupe");
     return refuse(is_no_leader(why) ? exit_code::no_leader : exit_code::failed,
                   to_string(settings_.at) + ": " + server_error(why.text));
   }
@@ -156,15 +154,12 @@ private:
     return code;
   }
 
-  /// Returns the cluster's id. An older node has no command for a user with only `+troupe|backup`, and a cluster of
-  /// release 0.1 has no id. The addresses stand in for it then.
+  /// Returns the cluster's id. A cluster that release 0.1 founded has none. The addresses stand in for it then.
   resp_reply ask_cluster_name() {
     auto id = client_.ask({"TROUPE", "BACKUP", "CLUSTER"});
-    if (id.is_error("ERR"))
-      id = client_.ask({"RAFT.CLUSTER", "INIT"});
     if (id.is_lost() || is_no_leader(id))
       return id;
-    const auto name = id.text.substr(id.text.find(' ') + 1); // Behind "OK".
+    const auto& name = id.text;
     const bool is_known = !id.is_error() && name != "0" && !name.empty() && name.size() <= 20;
     return {resp_reply::kind::bulk,
             is_known ? name : '@' + std::to_string(commands::dump::checksum(to_string(settings_.at)))};

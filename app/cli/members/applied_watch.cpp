@@ -1,11 +1,10 @@
 #include "app/cli/members/applied_watch.hpp"
 
-#include "messages/phrases.hpp"
-
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <vector>
 
 namespace troupe {
@@ -23,9 +22,8 @@ reported_replica replica_in(std::uint64_t node, const nlohmann::json& figures) {
           figures.value("reported_applied", figures.at("applied").get<std::uint64_t>())};
 }
 
-/// Release 0.3 gives no age. Its members report at least every 1.25 s.
 bool has_reported_within(const nlohmann::json& member, duration span) {
-  const auto age = member.value("report_age_ms", nlohmann::json(1500));
+  const auto& age = member.at("report_age_ms");
   return !member.at("last").is_null() && !age.is_null() && std::chrono::milliseconds{age.get<std::int64_t>()} <= span;
 }
 
@@ -46,38 +44,21 @@ struct replica_survey {
   /// Returns what is missing of the member's report; empty if nothing is.
   std::string add(const nlohmann::json& status, const nlohmann::json& member, duration waited) {
     const auto node = member.at("id").get<std::uint64_t>();
-    if (member.at("release") == phrases::unreported_release) {
-      unchecked.insert(node);
-      return {};
-    }
     if (status.at("id") != node && !has_reported_within(member, waited))
       return "node " + std::to_string(node) + " has sent no new report to node " + status.at("id").dump();
     groups[0].push_back(replica_in(node, member));
-    const auto open = member.value("groups", nlohmann::json{});
+    const auto& open = member.at("groups");
     for (const auto group : data_groups_of(status, node)) {
       const auto found =
           std::find_if(open.begin(), open.end(), [&](const auto& each) { return each.at("id") == group; });
-      if (open.is_null())
-        unchecked.insert(node);
-      else if (found == open.end())
+      if (found == open.end())
         return "node " + std::to_string(node) + " has not opened its replica of group " + std::to_string(group);
-      else
-        groups[group].push_back(replica_in(node, *found));
+      groups[group].push_back(replica_in(node, *found));
     }
     return {};
   }
 
-  /// Release 0.2 knows only its own progress.
-  void add_without_reports(const nlohmann::json& status) {
-    const auto node = status.at("id").get<std::uint64_t>();
-    groups[0].push_back(replica_in(node, status));
-    for (const auto& each : status.value("members", nlohmann::json::array()))
-      unchecked.insert(each.at("id").get<std::uint64_t>());
-    unchecked.erase(node);
-  }
-
   std::map<std::uint64_t, std::vector<reported_replica>> groups;
-  std::set<std::uint64_t> unchecked;
 };
 
 } // namespace
@@ -85,12 +66,9 @@ struct replica_survey {
 std::string applied_watch::step(const node_status& status, duration waited) try {
   const auto json = nlohmann::json::parse(status.json);
   replica_survey survey;
-  if (!json.contains("cluster"))
-    survey.add_without_reports(json);
-  for (const auto& member : json.value("cluster", nlohmann::json::array()))
+  for (const auto& member : json.at("cluster"))
     if (auto missing = survey.add(json, member, waited); !missing.empty())
       return missing;
-  unchecked_ = survey.unchecked;
   std::string missing;
   for (const auto& [group, replicas] : survey.groups) {
     const auto highest = std::ranges::max(replicas, {}, &reported_replica::last).last;

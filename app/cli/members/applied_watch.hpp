@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <map>
-#include <set>
 #include <string>
 
 namespace troupe {
@@ -22,12 +21,8 @@ public:
   /// for.
   [[nodiscard]] std::string step(const node_status& status, duration waited);
 
-  /// Returns the members that the last step could not check in all their groups. An older release is the cause.
-  [[nodiscard]] const std::set<std::uint64_t>& unchecked() const { return unchecked_; }
-
 private:
   std::map<std::uint64_t, std::uint64_t> goals_; ///< By group.
-  std::set<std::uint64_t> unchecked_;
 };
 
 } // namespace troupe

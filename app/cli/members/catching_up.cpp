@@ -26,12 +26,6 @@ void print_new_problems(tool_client& client, std::set<std::string>& printed) {
       std::cerr << "troupe status: problem: " << each.text << "\ntroupe status: remedy: " << each.remedy << '\n';
 }
 
-void warn_of_unchecked(const applied_watch& watch) {
-  for (const auto id : watch.unchecked())
-    std::cerr << "troupe status: warning: node " << id << " has the log, but an older release does not report whether "
-              << "it has applied all of it\n";
-}
-
 } // namespace
 
 exit_code wait_for_members(const status_settings& settings) {
@@ -55,10 +49,8 @@ exit_code wait_for_members(const status_settings& settings) {
     const auto& answer = result.replies.front();
     if (const auto status = read_status(answer.text)) {
       auto missing = watch.step(*status, waited);
-      if (missing.empty()) {
-        warn_of_unchecked(watch);
+      if (missing.empty())
         return exit_code::ok;
-      }
       told = std::move(missing);
       if (now() >= quiet_until) {
         quiet_until = now() + 2s;

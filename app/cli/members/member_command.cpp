@@ -84,7 +84,7 @@ exit_code report_failure(const member_settings& settings, const endpoint& asked,
     return end_with(answer.is_error("ERR") ? exit_code::failed : exit_code::unknown, text.substr(text.find(' ') + 1));
   return end_with(exit_code::failed,
                   "not done: " + at + text
-                      + (answer.is_error("ERR") ? "; the server is too old to change members, or no troupe node" : ""));
+                      + (answer.is_error("ERR") ? "; check that the server is a troupe node" : ""));
 }
 
 /// Returns the members as rows of id, role, address and disk. None if the node does not list them.
@@ -187,8 +187,7 @@ exit_code run_member(const member_settings& settings) {
   auto status = client.choose(stays);
   const auto lags = [&] { // The level decides how a sharded node is drained.
     const auto* node = std::get_if<node_status>(&status);
-    return node != nullptr && level_lags(node->level.value_or(0), node->promised_level)
-        && !shard_table_text(*node).empty();
+    return node != nullptr && level_lags(node->level, node->promised_level) && !shard_table_text(*node).empty();
   };
   if (settings.action == "remove")
     await_promised_level(lags, [&] { status = client.choose(stays); });

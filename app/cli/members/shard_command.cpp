@@ -26,7 +26,7 @@ nlohmann::json shards_in(const node_status& status) {
   return nlohmann::json::parse(status.json).value("shards", nlohmann::json{});
 }
 
-/// Returns a dash for a figure that is unknown, or that the node's release does not report.
+/// Returns a dash for a figure that is unknown.
 std::string group_figure(const nlohmann::json& group, const char* key, std::string (*format)(std::uint64_t)) {
   const auto found = group.find(key);
   return found == group.end() || found->is_null() ? "-" : format(found->get<std::uint64_t>());
@@ -257,12 +257,12 @@ exit_code drain_node(tool_client& client, const node_status& status, peer_id nod
   shard_tool tool{client, "member", timeout};
   if (!ring.contains(node.value()))
     return tool.await_moves(0);
-  const auto whole = nlohmann::json::parse(status.json);
-  if (has_feature(whole.value("feature_level", feature_level{}), feature::shard_plans))
+  if (has_feature(status.level, feature::shard_plans))
     return tool.change({"TROUPE", "SHARD", "DRAIN", std::to_string(node.value())});
   // Below that level only a rebalance moves replicas. It would also drain the nodes that are down.
   std::vector<std::string> command{"TROUPE", "SHARD", "REBALANCE"};
   std::vector<std::uint64_t> down;
+  const auto whole = nlohmann::json::parse(status.json);
   for (const auto& each : whole.value("cluster", nlohmann::json::array())) {
     const auto id = each.at("id").get<std::uint64_t>();
     if (replaced.contains(id) && !ring.contains(id) && shards.at("to_move") > 0)
@@ -296,11 +296,6 @@ exit_code run_shard(const shard_settings& settings) try {
                      "this cluster is not sharded; found a new one with --sharded, and restore a backup into it");
   if (settings.action == "status")
     return print_shards(std::get<node_status>(status), settings.output);
-  const auto& asked = std::get<node_status>(status);
-  if ((settings.action == "repair" || settings.is_dry_run) && !shards_in(asked).contains("down")) // Release 0.3.
-    return tool.fail(exit_code::failed,
-                     "not done: the release of node " + std::to_string(asked.id.value())
-                         + " lacks this command; upgrade it, or ask another node");
   if (settings.action == "repair")
     return repair_group(client, tool, settings);
   std::vector<std::string> command{"TROUPE", "SHARD", settings.action};

@@ -51,8 +51,7 @@ setting any_text(setting base, const std::string& value_name, Field Settings::*f
   return base;
 }
 
-/// A number or a toggle of `sim`, from 0 to `most`. CLI11 converts it: `0x2a` is a seed, and
-/// `--quiet=no` is off.
+/// A number or a toggle of `sim`, from 0 to `most`. CLI11 converts it: `0x2a` is a seed, and `--quiet=no` is off.
 template <class T>
 setting sim_value(setting base, std::string value_name, std::string fallback, std::string accepted, T most,
                   T sim_settings::*field) {

@@ -71,18 +71,11 @@ TEST_IN_BOTH_MODES("long scripts: FUNCTION STATS stops waiting for the store onc
         == "-BUSY Redis is busy running a script. You can only call FUNCTION KILL or SHUTDOWN NOSAVE.\r\n");
 }
 
-TEST_CASE("long scripts: a report with a label is followed by one in the form of release 0.4") {
+TEST_CASE("long scripts: a report carries its label to other nodes") {
   auto report = running_at(1, 5us);
   report.label = "f";
-  std::vector<std::string> sent;
-  evaluation_report known;
-  for (const auto& each : for_all_releases(report)) {
-    const auto message = make_forward(each, peer_id{2});
-    sent.emplace_back(first_entry(message.block).content);
-    static_cast<void>(known.follow(decode_evaluation_report(message.about, sent.back()).value()));
-  }
-  CHECK(sent.at(1) == std::string{0, 1, 1, 5, 0, 1});
-  CHECK(known.label == "f");
+  const auto message = make_forward(report, peer_id{2});
+  CHECK(decode_evaluation_report(message.about, first_entry(message.block).content).value().label == "f");
 }
 
 TEST_IN_BOTH_MODES("long scripts: a client is idle neither while it waits, nor just after its reply") {

@@ -287,16 +287,6 @@ TEST_CASE("Every node shows the leader's policy, and logs flags that differ") {
     CHECK_MESSAGE(node.logged.find(words) != std::string::npos, node.logged);
 }
 
-TEST_CASE("Of a report of release 0.4, only the data count") {
-  health_report old;
-  old.memory = {.limit = 9 * mib, .used = 10 * mib, .live_bytes = mib, .margin = mib, .counts_process = true};
-  measured_leader node;
-  node.core.node().members = membership::of(configuration::of({peer_id{1}, peer_id{2}}));
-  node.step(event::memory_reported{{{peer_id{2}, decode_health_report(encode(old)).value().memory.value()}}});
-  node.ask("PING");
-  CHECK(node.store.state().account.budget() == 8 * mib);
-}
-
 TEST_CASE("A large value that cannot fit gets OOM before it is sent") {
   measured_leader node;
   node.ask("CONFIG SET maxmemory 3mb");
