@@ -69,16 +69,10 @@ asan-embedding  the library's objects on any thread and with each storage durati
 seeds           all seeds and sizes of the tests that script/test samples, in virtual time
 cycles          the same with real processes: all their kills, stalls and moves
 installed       the examples, against the installed and the embedded library
-released        the examples of earlier releases, against today's library
+released        the examples of the last release, against today's library
 course          script/labs, which has a build of its own
 package         the Debian packages
-upgrade-0.2     a cluster of that release upgrades node by node, and goes back
-upgrade-0.3     the same, also with shards and TLS
-upgrade-0.4     the same, and a full cache
-upgrade-0.5     the same
-upgrade-0.6     the same
-upgrade-0.7     the same
-upgrade-0.8     the same
+upgrade-0.8     a cluster of that release upgrades node by node, and goes back; also with shards and TLS, or a full cache
 epoll           the suites with real processes, without io_uring
 tsan            data that threads share, under the thread sanitizer
 fuzz-corpus     each committed input through its fuzz target, under the sanitizers

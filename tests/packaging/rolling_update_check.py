@@ -16,7 +16,7 @@ import urllib.request
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 MANIFEST = (TOP / "packaging/kubernetes/troupe.yaml").read_text()
-RELEASE_0_3 = "530e518f"
+RELEASE_0_8 = "4875fbbd"
 PROGRAMS = pathlib.Path(sys.argv.pop(1)).resolve()
 
 
@@ -135,8 +135,8 @@ class RollingUpdate(unittest.TestCase):
         self.assertEqual(self.uids(), uids)
 
     def test_an_update_stops_no_second_pod(self):
-        # Release 0.3 founds the cluster. Today's manifest applies over it, and guards from the second pod on.
-        released = subprocess.check_output(["git", "show", f"{RELEASE_0_3}:packaging/kubernetes/troupe.yaml"], cwd=TOP)
+        # Release 0.8 founds the cluster. Today's manifest applies over it.
+        released = subprocess.check_output(["git", "show", f"{RELEASE_0_8}:packaging/kubernetes/troupe.yaml"], cwd=TOP)
         self.kubectl("apply", "-f", "-", manifest=released.decode())
         uids = self.await_new([0, 1, 2], [None] * 3)
         self.set_ready([0, 1, 2])

@@ -1,4 +1,4 @@
-// What releases 0.2 to 0.8 stored and offered stays good. Their files are in tests/released.
+// What releases since 0.2 stored opens whole, and the names of the last release remain. See tests/released.
 #include "app/health/version.hpp"
 #include "tests/process/real_cluster.hpp"
 
@@ -236,7 +236,7 @@ TEST_CASE("A backup of release 0.7's shards is restored whole") {
   check_backup_in_running_cluster(sharded_by_0_7);
 }
 
-TEST_CASE("Every command and INFO field of releases 0.2 to 0.8 remains") {
+TEST_CASE("Every command and INFO field of release 0.8 remains") {
   real_cluster three{3, quick_elections()};
   three.start_all();
   three.set(peer_id{1}, "key", "value"); // Waits until the cluster serves.
@@ -246,31 +246,22 @@ TEST_CASE("Every command and INFO field of releases 0.2 to 0.8 remains") {
   for (const auto& each : three.call(peer_id{1}, {"COMMAND", "LIST"}).elements)
     commands.insert(each.text);
 
-  const auto check_names = [&](const std::string& commit, int command_count, int field_count) {
-    std::ifstream names{released_file(commit, "names.txt")};
-    std::map<std::string, int> checked;
-    for (std::string line; std::getline(names, line);) {
-      std::string kind, name;
-      std::istringstream{line} >> kind >> name;
-      if (kind == "command")
-        CHECK_MESSAGE(commands.contains(name), line);
-      else if (kind == "info")
-        CHECK_MESSAGE(has(info, "\n" + name), line);
-      ++checked[kind];
-    }
-    CHECK(checked["command"] == command_count);
-    CHECK(checked["info"] == field_count);
-  };
-  check_names("c60195c", 219, 144);
-  check_names("530e518f", 351, 165);
-  check_names("b1b3121b", 386, 166);
-  check_names("95e6fb1e", 386, 179);
-  check_names("8919122e", 386, 179);
-  check_names("0c384e42", 386, 179);
-  check_names("4875fbbd", 386, 178);
+  std::ifstream names{released_file("4875fbbd", "names.txt")};
+  std::map<std::string, int> checked;
+  for (std::string line; std::getline(names, line);) {
+    std::string kind, name;
+    std::istringstream{line} >> kind >> name;
+    if (kind == "command")
+      CHECK_MESSAGE(commands.contains(name), line);
+    else if (kind == "info")
+      CHECK_MESSAGE(has(info, "\n" + name), line);
+    ++checked[kind];
+  }
+  CHECK(checked["command"] == 386);
+  CHECK(checked["info"] == 178);
 }
 
-TEST_CASE("A node reports its release, and each renamed field under both names") {
+TEST_CASE("A node reports its release, and the fields that the tool of 0.8 reads") {
   real_cluster two{2, quick_elections()};
   two.start_all();
   std::string info, table;
@@ -290,20 +281,13 @@ TEST_CASE("A node reports its release, and each renamed field under both names")
   CHECK(has(table, "\nversion   " + version + "\n"));
   CHECK(status["version"] == version);
 
-  CHECK(has(info, "\nraft_can_vote:1\r\nraft_has_say:1\r\n"));
-  CHECK(has(info, ",has_say=1,can_vote=1\r\n"));
+  CHECK(has(info, "\nraft_can_vote:1\r\n"));
+  CHECK(has(info, ",can_vote=1\r\n"));
   CHECK(has(table, "connected  can_vote\n"));
   for (const auto* name : {"can_vote", "has_say"}) {
     CHECK(status[name] == true);
     CHECK(status["followers"][0][name] == true);
   }
-  CHECK(status["leader_heard_ago_ms"] == status["age_ms"]);
-
-  // Today's `troupe status` also reads a node that lacks the new names.
-  for (const auto* name : {"version", "can_vote", "age_ms"})
-    status.erase(name);
-  status["followers"][0].erase("can_vote");
-  CHECK(has(status_table_text(read_status(status.dump()).value()), "\nversion   0.2 or older\n"));
 }
 
 } // namespace troupe

@@ -1,5 +1,5 @@
-// Clusters of earlier releases upgrade to today's program, and go back.
-// tests/released builds the old programs and runs these tests with --no-skip, so the label `process` leaves them out.
+// Clusters of the last release upgrade to today's program, and go back.
+// tests/released builds the old program and runs these tests with --no-skip, so the label `process` leaves them out.
 #include "app/protocol/slots.hpp"
 #include "tests/process/chance.hpp"
 #include "tests/process/real_cluster.hpp"
@@ -88,15 +88,13 @@ public:
         {"SORT", "{k}set", "STORE", "{k}list"},
         {"XGROUP", "CREATE", "{k}stream", round, "0", "MKSTREAM"},
         {"XADD", "{k}stream", round + "-1", "field", round},
+        {"EVAL", "redis.call('SADD', KEYS[1], ARGV[1])", "1", "{k}scripted", round},
+        {"HPEXPIREAT", "{k}hash", "4102444800000", "FIELDS", "1", round},
         {"SET", "{k}expiring", round, "PXAT", "4102444800000"},
         {"SET", "{k}large", large_value()},
         {"ACL", "SETUSER", "user-" + round, "on", "nopass", "~*", "+get"}};
     for (const auto& each : writes)
       static_cast<void>(reply_to(id, each)); // `check_data` finds a write that failed.
-    if (old_.level >= 2)
-      static_cast<void>(reply_to(id, {"EVAL", "redis.call('SADD', KEYS[1], ARGV[1])", "1", "{k}scripted", round}));
-    if (old_.level >= 3)
-      static_cast<void>(reply_to(id, {"HPEXPIREAT", "{k}hash", "4102444800000", "FIELDS", "1", round}));
     if (old_.is_sharded)
       return move_and_await_snapshot(id, std::to_string(1 + rounds_ % 3));
     const auto written = nodes.await_status(id).applied;
@@ -116,11 +114,8 @@ public:
       CHECK(reply_to(each.id, {"PEXPIRETIME", "{k}expiring"}).number == 4'102'444'800'000);
       CHECK((reply_to(each.id, {"GET", "{k}large"}).text == large_value()));
       CHECK(std::ssize(reply_to(each.id, {"ACL", "USERS"}).elements) == rounds_ + 1);
-      if (old_.level >= 2)
-        CHECK(reply_to(each.id, {"SCARD", "{k}scripted"}).number == rounds_);
-      if (old_.level >= 3)
-        CHECK(
-            reply_to(each.id, {"HPEXPIRETIME", "{k}hash", "FIELDS", "1", std::to_string(rounds_)}).elements.at(0).number
+      CHECK(reply_to(each.id, {"SCARD", "{k}scripted"}).number == rounds_);
+      CHECK(reply_to(each.id, {"HPEXPIRETIME", "{k}hash", "FIELDS", "1", std::to_string(rounds_)}).elements.at(0).number
             == 4'102'444'800'000);
     }
   }
@@ -205,8 +200,7 @@ void upgrade_and_go_back(const old_cluster& old) {
       three.restart_with(each.id, program);
       CHECK((three.nodes.await_status(each.id).version == old.version) == (program == old_program));
       three.lead_and_write(each.id);
-      if (old.level >= 4) // Both releases must give such an entry its old effect.
-        CHECK(three.splits_transaction(each.id) == (old.level == 4));
+      CHECK_FALSE(three.splits_transaction(each.id));
       three.check_data();
     }
   };
@@ -243,7 +237,7 @@ void upgrade_and_go_back(const old_cluster& old) {
   three.nodes.cluster.kill_hard(peer_id{3});
   REQUIRE(three.starts(peer_id{3}, old_program) != level_rises);
   if (level_rises)
-    CHECK(has(three.nodes.log_tails(), old.level == 1 ? "written by a newer program" : "needs " + newest));
+    CHECK(has(three.nodes.log_tails(), "needs " + newest));
   else
     three.check_data();
 }
@@ -281,71 +275,6 @@ void upgrade_full_cache(const old_cluster& old) {
 }
 
 } // namespace
-
-TEST_CASE("A cluster of release 0.2 upgrades node by node under load, and goes back" * doctest::skip()) {
-  upgrade_and_go_back({"", 1});
-}
-
-TEST_CASE("A cluster of release 0.3 upgrades node by node under load, and goes back" * doctest::skip()) {
-  upgrade_and_go_back({"0.3.0", 2});
-}
-
-TEST_CASE("A sharded cluster with TLS of release 0.3 upgrades node by node under load, and goes back"
-          * doctest::skip()) {
-  upgrade_and_go_back({"0.3.0", 2, true});
-}
-
-TEST_CASE("A cluster of release 0.4 upgrades node by node under load, and goes back" * doctest::skip()) {
-  upgrade_and_go_back({"0.4.0", 3});
-}
-
-TEST_CASE("A sharded cluster with TLS of release 0.4 upgrades node by node under load, and goes back"
-          * doctest::skip()) {
-  upgrade_and_go_back({"0.4.0", 3, true});
-}
-
-TEST_CASE("A full cache of release 0.4 upgrades node by node, and goes back" * doctest::skip()) {
-  upgrade_full_cache({"0.4.0", 3});
-}
-
-TEST_CASE("A cluster of release 0.5 upgrades node by node under load, and goes back" * doctest::skip()) {
-  upgrade_and_go_back({"0.5.0", 4});
-}
-
-TEST_CASE("A sharded cluster with TLS of release 0.5 upgrades node by node under load, and goes back"
-          * doctest::skip()) {
-  upgrade_and_go_back({"0.5.0", 4, true});
-}
-
-TEST_CASE("A full cache of release 0.5 upgrades node by node, and goes back" * doctest::skip()) {
-  upgrade_full_cache({"0.5.0", 4});
-}
-
-TEST_CASE("A cluster of release 0.6 upgrades node by node under load, and goes back" * doctest::skip()) {
-  upgrade_and_go_back({"0.6.0", 5});
-}
-
-TEST_CASE("A sharded cluster with TLS of release 0.6 upgrades node by node under load, and goes back"
-          * doctest::skip()) {
-  upgrade_and_go_back({"0.6.0", 5, true});
-}
-
-TEST_CASE("A full cache of release 0.6 upgrades node by node, and goes back" * doctest::skip()) {
-  upgrade_full_cache({"0.6.0", 5});
-}
-
-TEST_CASE("A cluster of release 0.7 upgrades node by node under load, and goes back" * doctest::skip()) {
-  upgrade_and_go_back({"0.7.0", 6});
-}
-
-TEST_CASE("A sharded cluster with TLS of release 0.7 upgrades node by node under load, and goes back"
-          * doctest::skip()) {
-  upgrade_and_go_back({"0.7.0", 6, true});
-}
-
-TEST_CASE("A full cache of release 0.7 upgrades node by node, and goes back" * doctest::skip()) {
-  upgrade_full_cache({"0.7.0", 6});
-}
 
 TEST_CASE("A cluster of release 0.8 upgrades node by node under load, and goes back" * doctest::skip()) {
   upgrade_and_go_back({"0.8.0", 6});

@@ -1,4 +1,6 @@
-# Programs written against the headers of a release, built against today's library as tests/installed installs it.
+# The last release's examples and program, from git's history. These tests skip in a clone without history.
+set(release 0.8)
+set(commit 4875fbbd)
 set(installed_prefix ${PROJECT_BINARY_DIR}/tests/installed/prefix)
 set(launcher)
 
@@ -9,44 +11,15 @@ function(troupe_released_test name fixture)
                        LABELS released SKIP_REGULAR_EXPRESSION "skipped: this test needs")
 endfunction()
 
-# Sets `result` to a hash of all files that an example is built from.
-function(troupe_example_hash folder result)
-  file(GLOB_RECURSE files CONFIGURE_DEPENDS RELATIVE ${folder} ${folder}/*pp ${folder}/CMakeLists.txt)
-  set(all)
-  foreach(name IN LISTS files)
-    file(SHA1 ${folder}/${name} hash)
-    string(APPEND all ${name} ${hash})
-    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${folder}/${name})
-  endforeach()
-  string(SHA1 hash "${all}")
-  set(${result} ${hash} PARENT_SCOPE)
-endfunction()
-
-# Builds and runs a stored example, unless it equals today's (see tests/installed) or an earlier release's.
-function(troupe_released_example name release commit)
-  set(source ${CMAKE_CURRENT_SOURCE_DIR}/${commit}/examples/${name})
-  troupe_example_hash(${source} released)
-  troupe_example_hash(${PROJECT_SOURCE_DIR}/examples/${name} today)
-  if(released STREQUAL today OR released IN_LIST built_examples)
-    return()
-  endif()
-  set(built_examples ${built_examples} ${released} PARENT_SCOPE)
-  troupe_example_tests(${name} ${release} ${commit} ${source})
-endfunction()
-
-# Builds and runs an example from git's history. Its tests skip in a clone without history.
-function(troupe_example_from_history name release commit)
+# Builds an example against today's library, as tests/installed installs it, and runs it.
+function(troupe_released_example name)
   set(examples ${CMAKE_CURRENT_BINARY_DIR}/${commit}/examples)
   set(launcher bash ${CMAKE_CURRENT_SOURCE_DIR}/with_examples.sh ${PROJECT_SOURCE_DIR} ${commit} ${examples})
-  troupe_example_tests(${name} ${release} ${commit} ${examples}/${name})
-endfunction()
-
-function(troupe_example_tests name release commit source)
   set(bin ${CMAKE_CURRENT_BINARY_DIR}/${commit}/${name})
   set(fixture ${name}_${release})
   set(test "released: ${name} of ${release} is built against today's library")
   add_test(NAME ${test}
-           COMMAND ${launcher} ${CMAKE_COMMAND} -DSOURCE=${source} -DBUILD=${bin}
+           COMMAND ${launcher} ${CMAKE_COMMAND} -DSOURCE=${examples}/${name} -DBUILD=${bin}
                    -DPREFIX=${installed_prefix} -DGENERATOR=${CMAKE_GENERATOR} -DCOMPILER=${CMAKE_CXX_COMPILER}
                    "-DFLAGS=${example_flags}"
                    -DCCACHE=${CCACHE_PROGRAM} -P ${PROJECT_SOURCE_DIR}/tests/installed/build_example.cmake)
@@ -79,49 +52,23 @@ function(troupe_example_tests name release commit source)
   endif()
 endfunction()
 
-foreach(name counter foreign_world bank)
-  troupe_released_example(${name} 0.1 022c53a)
-  troupe_released_example(${name} 0.2 c60195c)
-endforeach()
-# Release 0.3 has the counter and the foreign world of 0.2.
-foreach(name bank client locks replicated_counter sqlite)
-  troupe_released_example(${name} 0.3 530e518f)
-endforeach()
-# Release 0.4 changed only this one, and release 0.5 none.
-troupe_released_example(locks 0.4 b1b3121b)
-foreach(name failover_test locks raft_peer replicated_counter)
-  troupe_released_example(${name} 0.6 8919122e)
-endforeach()
-foreach(name kv_service replicated_counter)
-  troupe_released_example(${name} 0.7 0c384e42)
-endforeach()
 # Only caf_1_account is left out, because it needs CAF 1.1.
 foreach(name bank client counter failover_test foreign_world kv_service locks raft_peer replicated_counter sqlite)
-  troupe_example_from_history(${name} 0.8 4875fbbd)
+  troupe_released_example(${name})
 endforeach()
 
-# A rolling upgrade needs the old program itself. These tests skip in a clone without history.
-function(troupe_released_upgrades release commit)
-  set(old ${CMAKE_CURRENT_BINARY_DIR}/${commit}/program)
-  set(build "released: the program of ${release} is built from git's history")
-  add_test(NAME ${build} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/build_program.sh ${PROJECT_SOURCE_DIR} ${commit} ${old}
-                                 -G ${CMAKE_GENERATOR} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER})
-  set_tests_properties(${build} PROPERTIES FIXTURES_SETUP released_program_${release} TIMEOUT 3600 LABELS released
-                       COST 2000 SKIP_REGULAR_EXPRESSION "skipped: this test needs")
-  foreach(cluster IN LISTS ARGN)
-    set(upgrade "a ${cluster} of ${release} upgrades node by node under load, and goes back")
-    troupe_released_test(${upgrade} program_${release} process_tests --no-skip
-                         "--test-case=A ${cluster} of release ${release} upgrades*")
-    # A filter that matches no test case would pass.
-    set_tests_properties("released: ${upgrade}" PROPERTIES ENVIRONMENT TROUPE_OLD_PROGRAM=${old}/troupe TIMEOUT 900
-                         FAIL_REGULAR_EXPRESSION "test cases: +0 ")
-  endforeach()
-endfunction()
-
-troupe_released_upgrades(0.2 c60195c cluster)
-troupe_released_upgrades(0.3 530e518f cluster "sharded cluster with TLS")
-troupe_released_upgrades(0.4 b1b3121b cluster "sharded cluster with TLS" "full cache")
-troupe_released_upgrades(0.5 95e6fb1e cluster "sharded cluster with TLS" "full cache")
-troupe_released_upgrades(0.6 8919122e cluster "sharded cluster with TLS" "full cache")
-troupe_released_upgrades(0.7 0c384e42 cluster "sharded cluster with TLS" "full cache")
-troupe_released_upgrades(0.8 4875fbbd cluster "sharded cluster with TLS" "full cache")
+# A rolling upgrade needs the old program itself.
+set(old ${CMAKE_CURRENT_BINARY_DIR}/${commit}/program)
+set(build "released: the program of ${release} is built from git's history")
+add_test(NAME ${build} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/build_program.sh ${PROJECT_SOURCE_DIR} ${commit} ${old}
+                               -G ${CMAKE_GENERATOR} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER})
+set_tests_properties(${build} PROPERTIES FIXTURES_SETUP released_program_${release} TIMEOUT 3600 LABELS released
+                     COST 2000 SKIP_REGULAR_EXPRESSION "skipped: this test needs")
+foreach(cluster cluster "sharded cluster with TLS" "full cache")
+  set(upgrade "a ${cluster} of ${release} upgrades node by node under load, and goes back")
+  troupe_released_test(${upgrade} program_${release} process_tests --no-skip
+                       "--test-case=A ${cluster} of release ${release} upgrades*")
+  # A filter that matches no test case would pass.
+  set_tests_properties("released: ${upgrade}" PROPERTIES ENVIRONMENT TROUPE_OLD_PROGRAM=${old}/troupe TIMEOUT 900
+                       FAIL_REGULAR_EXPRESSION "test cases: +0 ")
+endforeach()

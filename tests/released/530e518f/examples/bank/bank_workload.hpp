@@ -1,1 +1,0 @@
-../../../022c53a/examples/bank/bank_workload.hpp

@@ -1,5 +1,0 @@
-cmake_minimum_required(VERSION 3.25)
-project(visits LANGUAGES CXX)
-find_package(troupe 0.3 REQUIRED)
-add_executable(visits visits.cpp)
-target_link_libraries(visits PRIVATE troupe::troupe)

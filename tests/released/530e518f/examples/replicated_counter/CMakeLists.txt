@@ -1,5 +1,0 @@
-cmake_minimum_required(VERSION 3.25)
-project(replicated_counter LANGUAGES CXX)
-find_package(troupe 0.3 REQUIRED)
-add_executable(replicated_counter counter.cpp)
-target_link_libraries(replicated_counter PRIVATE troupe::troupe)

@@ -1,6 +1,0 @@
-cmake_minimum_required(VERSION 3.25)
-project(sqlite LANGUAGES CXX)
-find_package(troupe 0.3 REQUIRED)
-find_package(SQLite3 REQUIRED)
-add_executable(sql_node main.cpp database.cpp sql_machine.cpp)
-target_link_libraries(sql_node PRIVATE troupe::troupe SQLite::SQLite3)

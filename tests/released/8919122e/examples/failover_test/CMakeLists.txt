@@ -1,6 +1,0 @@
-cmake_minimum_required(VERSION 3.25)
-project(failover_test LANGUAGES CXX)
-find_package(troupe 0.6 REQUIRED COMPONENTS stage)
-find_package(doctest REQUIRED)
-add_executable(failover_test failover_test.cpp)
-target_link_libraries(failover_test PRIVATE troupe::stage doctest::doctest)

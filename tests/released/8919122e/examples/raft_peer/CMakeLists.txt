@@ -1,5 +1,0 @@
-cmake_minimum_required(VERSION 3.25)
-project(raft_peer LANGUAGES CXX)
-find_package(troupe 0.6 REQUIRED)
-add_executable(raft_peer peer.cpp)
-target_link_libraries(raft_peer PRIVATE troupe::troupe)

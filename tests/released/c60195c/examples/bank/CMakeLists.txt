@@ -1,5 +1,0 @@
-cmake_minimum_required(VERSION 3.25)
-project(bank LANGUAGES CXX)
-find_package(troupe 0.1 REQUIRED COMPONENTS stage)
-add_executable(bank_on_stage bank.cpp bank_workload.cpp main.cpp)
-target_link_libraries(bank_on_stage PRIVATE troupe::stage)

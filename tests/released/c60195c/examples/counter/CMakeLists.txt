@@ -1,5 +1,0 @@
-cmake_minimum_required(VERSION 3.25)
-project(counter LANGUAGES CXX)
-find_package(troupe 0.1 REQUIRED)
-add_executable(counter counter.cpp)
-target_link_libraries(counter PRIVATE troupe::troupe)

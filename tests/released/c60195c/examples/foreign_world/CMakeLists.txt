@@ -1,8 +1,0 @@
-cmake_minimum_required(VERSION 3.25)
-project(foreign_world LANGUAGES CXX)
-find_package(troupe 0.1 REQUIRED)
-file(GLOB sources CONFIGURE_DEPENDS *.cpp guest/*.cpp world/*.cpp)
-add_executable(foreign_world ${sources})
-target_include_directories(foreign_world PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(foreign_world PRIVATE troupe::troupe)
-target_compile_options(foreign_world PRIVATE -Wall -Wextra)
