@@ -56,6 +56,12 @@ std::string check_with_password(const node_call& c, std::string_view password) {
     return failed
         + "this node was started with a password, which would count again; remove that from the settings of all "
           "nodes, and restart them first";
+  // A script that writes back what CONFIG GET has shown must not open the cluster.
+  if (password.empty() && !c.node.access.find(users::default_user, c.node.requirepass())->needs_no_password
+      && !is_present_password(c.node, c.node.settings.value_of("requirepass")))
+    return failed
+        + "default has a password that this node cannot show; to remove it, first set requirepass to that password "
+          "here";
   return server_settings{c.node.settings}.set(c.arguments.subspan(2));
 }
 

@@ -87,7 +87,10 @@ class NewPassword(Case):
         restart(nodes[1], "second-word")
         self.assertEqual(reads(nodes), ["no login"] * 3)
 
-        self.assertEqual(connect(nodes[2], "second-word")("CONFIG", "SET", "requirepass", ""), "OK")
+        last = connect(nodes[2], "second-word")
+        self.assertIn("cannot show", last("CONFIG", "SET", *last("CONFIG", "GET", "requirepass")))
+        self.assertEqual(reads(nodes), ["no login"] * 3)
+        self.assertEqual([last("CONFIG", "SET", "requirepass", each) for each in ("second-word", "")], ["OK", "OK"])
         self.assertEqual(reads(nodes), ["v"] * 3)
         self.assertNotRegex("".join(each.output() for each in nodes), "first-word|second-word")
 

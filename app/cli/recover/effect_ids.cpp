@@ -45,7 +45,8 @@ bool may_emit_effects(file_system& files, const disk_copy& copy) {
         else if (entry.kind == entry_kind::command && !entry.content.empty() && !is_of_server)
           is_of_server = is_servers_command(entry.content);
   });
-  return has_acknowledgement || (!snapshot && !is_of_server.value_or(true));
+  const bool has_wall_time = copy.last_time != 0; // As the server has. A `node` had none by default.
+  return has_acknowledgement || (!snapshot && is_of_server.has_value() && !(*is_of_server && has_wall_time));
 }
 
 } // namespace troupe
