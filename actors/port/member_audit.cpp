@@ -8,15 +8,6 @@
 
 namespace troupe::typed_parts {
 
-namespace {
-
-// The first trials give all fields the trial's number. The next ones give them each pattern of 0 and 1.
-constexpr int first_pattern_trial = 256;
-constexpr int large_value_trial = 512;
-constexpr int negative_value_trial = 513;
-
-} // namespace
-
 void member_tally::begin_run(const void* object, std::size_t size, bool watches_bytes) {
   object_ = {static_cast<const char*>(object), size};
   if (watches_bytes)
@@ -25,9 +16,9 @@ void member_tally::begin_run(const void* object, std::size_t size, bool watches_
   omitted_.reset();
 }
 
-void member_tally::end_run() {
-  if (watched_bytes_ && *watched_bytes_ != object_ && !omitted_)
-    note_unclear();
+void member_tally::compare_bytes() {
+  if (watched_bytes_ && *watched_bytes_ != object_)
+    has_set_members_ = true;
 }
 
 void member_tally::note_call(int number) {
@@ -67,7 +58,7 @@ bool member_tally::has_part_of(const void* field, std::size_t size) const {
 // An `inspect` that calls `omit` has named those members.
 std::optional<std::size_t> member_tally::count(int calls_in_source) const {
   const bool has_run_all_calls = !calls_.contains(0) && std::ssize(calls_) == calls_in_source;
-  if (is_unclear_ || !has_run_all_calls || (!omitted_ && (outside_ > 0 || has_load_callback_)))
+  if (is_unclear_ || !has_run_all_calls || (!omitted_ && may_set_others()))
     return std::nullopt;
   auto sum = outside_ + omitted_.value_or(0);
   for (const auto& [place, members] : members_)
@@ -80,7 +71,9 @@ void member_audit::judge(const std::type_info& type, std::size_t members, member
   const auto passed = tally.count(calls_in_source);
   if (!passed || *passed >= members)
     return;
-  for (trial_ = 1; trial_ <= negative_value_trial; ++trial_) {
+  for (trial_ = 1; trial_ <= largest_value_trial; ++trial_) {
+    if (trial_ == largest_value_trial && tally.may_set_others()) // This `inspect` may take a number for a length.
+      break;
     values_ = 0;
     run_trial(*this, tally);
     if (tally.count(calls_in_source) != passed) {
@@ -93,7 +86,17 @@ void member_audit::judge(const std::type_info& type, std::size_t members, member
       "the inspect of " + name_in_source(type) + " passes only " + std::to_string(*passed) + " of its "
       + std::to_string(members)
       + " data members, and a load would lose the rest. Pass each member; a derived type needs an inspect of its own. "
-        "To leave a member out on purpose, call `troupe::omit(f, x.member);` in the inspect. That changes no bytes"};
+        "To leave a member out on purpose, call `troupe::omit(f, x.member);` in the inspect. That changes no bytes. "
+        "It also serves for a member that the inspect rebuilds, or passes only under a condition"};
+}
+
+// A new `inspect` changes the layout of a state, even with `omit`. A type with a constructor is not counted.
+void member_audit::refuse_extended_container(const std::type_info& type) {
+  throw std::invalid_argument{
+      name_in_source(type)
+      + " adds a data member to a container, and a load would lose that member. "
+        "Give the type an inspect that passes both; stored data then need a new version. "
+        "To leave the member out on purpose, declare a default constructor. That changes no bytes and no layout"};
 }
 
 // A nested struct gets only 0 and 1. Its `inspect` may take a number for a length, and no tally would stop the trials.

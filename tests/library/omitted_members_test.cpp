@@ -9,6 +9,7 @@
 #include <functional>
 #include <map>
 #include <mutex>
+#include <numeric>
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wunused-result" // CAF 1.1 wants the error of each `f(...)` used.
@@ -65,7 +66,7 @@ struct around {
 };
 
 TEST_CASE("An omitted member is refused in each form of inspect, and the error names the type and the remedies") {
-  for (const auto* words : {names_partial, "Pass each member", "troupe::omit(f, x.member)"})
+  for (const auto* words : {names_partial, "Pass each member", "troupe::omit(f, x.member)", "under a condition"})
     CHECK(verdict<partial>() == Contains(words));
   const Contains one_of_two{"only 1 of its 2"};
   CHECK(verdict<two>([](auto& f, auto& x) { return f(x.b, x.b); }) == one_of_two);
@@ -321,6 +322,112 @@ TEST_CASE("A field may be passed under a condition") {
   CHECK(second_if(whole{}, [](auto& x) { return x.a != x.b; }) == "accepted");
   CHECK(verdict<bounded_list>() == "accepted");
   CHECK(verdict<around<bounded_list>>([](auto& f, auto& x) { return f(x.a, x.middle); }) == Contains("3 of its 4"));
+}
+
+template <class Source, class Cache>
+struct derived_from {
+  Source source{};
+  Cache cache{};
+};
+
+TEST_CASE("An inspect may rebuild a member from elements or large numbers, also between its calls") {
+  const auto rebuilt_by = []<class Source, class Rule>(Source, Rule) {
+    return verdict<derived_from<Source, std::invoke_result_t<Rule, Source&>>>([](auto& f, auto& x) {
+      auto failure = f(x.source);
+      x.cache = Rule{}(x.source);
+      return failure;
+    });
+  };
+  CHECK(rebuilt_by(std::vector<int>{}, [](auto& x) { return std::reduce(x.begin(), x.end()); }) == "accepted");
+  CHECK(rebuilt_by(std::map<std::string, whole>{}, [](auto& x) { return x.empty() ? 0 : x.begin()->second.b; })
+        == "accepted");
+  CHECK(rebuilt_by(std::optional<int>{}, [](auto& x) { return x.value_or(0); }) == "accepted");
+  CHECK(rebuilt_by(0L, [](long x) { return x > 100'000; }) == "accepted");
+  CHECK(verdict<around<int>>([](auto& f, auto& x) { return f(x.a), x.middle = x.a, f(x.b); }) == "accepted");
+}
+
+struct branches {
+  friend caf::error inspect(auto& f, branches& x) { return f(x.children); }
+  std::vector<branches> children;
+  int depth = 0;
+};
+
+TEST_CASE("The trials end for a recursive type, and give no huge length to an inspect that allocates") {
+  CHECK(verdict<branches>() == Contains("only 1 of its 2"));
+  static std::size_t longest = 0;
+  CHECK(verdict<around<std::string>>([](auto& f, auto& x) {
+          omit(f, x.middle);
+          auto failure = f(x.a);
+          longest = std::max<std::size_t>(longest, std::max(x.a, 0));
+          x.middle.resize(std::clamp(x.a, 0, 100));
+          return failure;
+        })
+        == Contains("only 2 of its 3"));
+  CHECK(longest < 100'000);
+}
+
+struct marked {
+  unsigned mark = 0xCAFE;
+  unsigned rest = 0;
+};
+
+TEST_CASE("A guard may stand between two fields of one type") {
+  CHECK(verdict<two>([](auto& f, auto& x) {
+          f(x.a);
+          return x.a < 1900 || x.a > 2200 ? caf::make_error(caf::sec::invalid_argument) : f(x.b);
+        })
+        == "accepted");
+  CHECK(verdict<two>([](auto& f, auto& x) { return f.apply(x.a) && x.a == 0xCAFE && f.apply(x.b); }) == "accepted");
+  CHECK(verdict<marked>([](auto& f, auto& x) { return f(x.mark), x.mark == 0xCAFE ? f(x.rest) : caf::error{}; })
+        == "accepted");
+  CHECK(verdict<twice<unsigned>>(
+            [](auto& f, auto& x) { return f(x.first), x.first & 0x10000 ? f(x.second) : caf::error{}; })
+        == "accepted");
+  CHECK(verdict<twice<std::string>>(
+            [](auto& f, auto& x) { return f(x.first), x.first.size() < 3 ? caf::error{} : f(x.second); })
+        == "accepted");
+}
+
+TEST_CASE("A member that no trial reaches is accepted with omit") {
+  CHECK(verdict<two>([](auto& f, auto& x) { return omit(f, x.b), f(x.a), x.a == 4711 ? f(x.b) : caf::error{}; })
+        == "accepted");
+}
+
+template <class Container>
+struct extended : Container {
+  int extra = 0;
+};
+struct only_renamed : std::vector<int>, mark {};
+struct summing : std::vector<int> {
+  auto insert(const_iterator at, const int& x) { return total += x, vector::insert(at, x); }
+  int total = 0;
+};
+struct constructed : std::vector<int> {
+  constructed() = default;
+  int cache = 0;
+};
+struct with_cache : std::vector<int> {
+  friend auto inspect(auto& f, with_cache& x) { return omit(f, x.cache), f(static_cast<vector&>(x)); }
+  int cache = 0;
+};
+
+template <class Member>
+struct field_of {
+  friend auto inspect(auto& f, field_of& x) { return f(x.member); }
+  Member member;
+};
+
+TEST_CASE("A type that derives from a container is refused if it adds a member, and nothing sets that") {
+  const Contains adds{"adds a data member to a container"};
+  CHECK(verdict<extended<std::vector<int>>>() == adds);
+  CHECK(verdict<extended<std::map<std::string, int>>>() == adds);
+  CHECK(verdict<extended<std::string>>() == adds);
+  CHECK(verdict<only_renamed>() == "accepted");
+  CHECK(verdict<summing>() == "accepted");
+  CHECK(verdict<with_cache>() == "accepted");
+  CHECK(verdict<constructed>() == "accepted");
+  using typed_parts::layout_inspector;
+  CHECK(layout_inspector::of<field_of<constructed>>() == layout_inspector::of<field_of<extended<std::vector<int>>>>());
 }
 
 struct with_constant {

@@ -9,6 +9,7 @@
 #include "troupe/detail/member_tally.hpp"
 #include "troupe/omit.hpp"
 
+#include <limits>
 #include <set>
 #include <typeindex>
 #include <vector>
@@ -44,6 +45,13 @@ private:
   template <class Object>
   friend class member_inspector;
 
+  // The first trials give all fields the trial's number. The next ones give them each pattern of 0 and 1.
+  static constexpr int first_pattern_trial = 256;
+  static constexpr int large_value_trial = 512;
+  static constexpr int negative_value_trial = 513;
+  static constexpr int initial_value_trial = 514;
+  static constexpr int largest_value_trial = 515;
+
   /// A field whose type is checked after the run.
   struct passed_field {
     const void* address;
@@ -66,6 +74,9 @@ private:
       require_each(std::type_identity<T>{});
     } else if constexpr (std::ranges::sized_range<T>) {
       require_whole<std::ranges::range_value_t<T>>();
+      if constexpr (extends_container<T>)
+        if constexpr (count_members<T>() > 1U)
+          refuse_extended_container(typeid(T));
     }
   }
 
@@ -90,23 +101,35 @@ private:
   template <class T>
   std::vector<passed_field> run_inspect(T& x, member_tally& tally) {
     member_inspector<T> f{*this, tally};
+    const auto outer_depth = depth_;
     tally.begin_run(std::addressof(x), sizeof(T), ++depth_ == 1 && trial_ > 0);
     try {
-      if constexpr (requires { inspect(f, x); })
-        static_cast<void>(inspect(f, x));
-      else
+      if (!accepts_sample(f, x))
         tally.note_unclear();
-    } catch (...) { // This `inspect` refuses the sample.
+    } catch (...) { // This `inspect` refuses the sample, too.
       tally.note_unclear();
     }
-    tally.end_run();
-    --depth_;
+    tally.compare_bytes();
+    depth_ = outer_depth;
     return std::move(f.passed);
+  }
+
+  /// Runs the `inspect`. One that fails has a guard, and further fields may follow that.
+  static bool accepts_sample(auto& f, auto& x) {
+    if constexpr (!requires { inspect(f, x); })
+      return false;
+    else if constexpr (std::is_same_v<decltype(inspect(f, x)), bool>)
+      return inspect(f, x);
+    else if constexpr (std::is_same_v<decltype(inspect(f, x)), caf::error>)
+      return !inspect(f, x);
+    else
+      return static_cast<void>(inspect(f, x)), true;
   }
 
   /// Throws if `tally` lacks a member, unless a trial finds it. A trial loads other values than empty ones.
   void judge(const std::type_info& type, std::size_t members, member_tally& tally, int calls_in_source,
              void (*run_trial)(member_audit&, member_tally&));
+  [[noreturn]] static void refuse_extended_container(const std::type_info& type);
   /// Returns the trial's value for the next field.
   int next_value(bool may_be_negative = false);
 
@@ -117,6 +140,9 @@ private:
       return;
     } else if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T>) {
       x = static_cast<T>(next_value(std::is_signed_v<T>));
+      if constexpr (std::is_arithmetic_v<T>)
+        if (trial_ == largest_value_trial && depth_ == 1)
+          x = std::numeric_limits<T>::max();
     } else if constexpr (has_inspect<T, inspector<true>>) {
       member_tally unused;
       run_inspect(x, unused);
@@ -127,8 +153,7 @@ private:
     } else if constexpr (std::ranges::sized_range<T> && requires { x.clear(); }) {
       using element = typename decltype(element_of<T>())::type;
       if constexpr (std::is_move_assignable_v<element> && !is_large<element> && requires { element{}; })
-        if (next_value() != 0)
-          x.insert(x.end(), element{});
+        fill<element>(x);
     } else if constexpr (std::ranges::sized_range<T>) {
       if (std::ranges::size(x) > 0)
         vary(*std::ranges::begin(x));
@@ -137,10 +162,25 @@ private:
     }
   }
 
+  /// Gives a container this trial's size, and varies its first element. The limit of depth ends a recursive type.
+  template <class Element>
+  void fill(auto& container) {
+    container.clear();
+    const auto size = std::min(next_value(), 64);
+    ++depth_;
+    for (int i = 0; i < size; ++i) {
+      Element each{};
+      if (i == 0 && depth_ <= 4)
+        vary(each);
+      container.insert(container.end(), std::move(each));
+    }
+    --depth_;
+  }
+
   template <class T>
-  static void choose([[maybe_unused]] std::optional<T>& x, [[maybe_unused]] std::size_t which) {
+  void choose([[maybe_unused]] std::optional<T>& x, [[maybe_unused]] std::size_t which) {
     if constexpr (std::is_default_constructible_v<T>)
-      which != 0 ? static_cast<void>(x.emplace()) : x.reset();
+      which != 0 ? vary(x.emplace()) : x.reset();
   }
 
   template <class... Ts>
@@ -152,7 +192,7 @@ private:
   std::set<std::type_index> checked_;
   int trial_ = 0;       ///< It is 0 outside of a trial.
   unsigned values_ = 0; ///< How many values this trial has given out.
-  unsigned depth_ = 0;  ///< How many calls of `inspect` are open.
+  unsigned depth_ = 0;  ///< How many calls of `inspect` and `fill` are open.
 };
 
 /// Notes what the `inspect` of `Object` passes. It calls no callback and no setter.
@@ -170,6 +210,7 @@ public:
 
   template <class... Ts>
   caf::error operator()(Ts&&... fields) {
+    tally_.compare_bytes();
     (argument<std::is_reference_v<Ts>>(fields), ...);
     tally_.note_call(call_number<Object, Ts...>);
     return {};
@@ -190,7 +231,8 @@ private:
   void argument([[maybe_unused]] T& x) {
     using plain = std::remove_const_t<T>;
     if constexpr (std::is_scalar_v<T> && !std::is_const_v<T>)
-      x = {};
+      if (audit_.trial_ != member_audit::initial_value_trial)
+        x = {};
     if constexpr (is_callback<plain, false>) {
       tally_.note_load_callback();
     } else if constexpr (is_instance<plain, named_field>) {
@@ -213,7 +255,7 @@ private:
     tally_.note_field(address, sizeof(T), count_members<plain>());
     if (is_inside || !has_inspect<plain, inspector<true>>) // A sample of a proxy would point nowhere.
       passed.push_back({address, sizeof(T), &member_audit::require_whole<plain>});
-    if (is_inside && audit_.trial_ > 0)
+    if (is_inside && audit_.trial_ > 0 && audit_.trial_ != member_audit::initial_value_trial)
       audit_.vary(x);
   }
 

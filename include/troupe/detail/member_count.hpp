@@ -97,4 +97,25 @@ constexpr std::optional<std::size_t> count_members() {
   }
 }
 
+/// Names the class that declares a member. It is never called.
+template <class Member, class Class>
+Class declaring_class(Member Class::*);
+
+template <class T>
+using container_base = decltype(declaring_class(&T::clear));
+
+/// Whether the `insert` of `T` with that parameter is the one of its container base.
+template <class T, class Element>
+concept inherits_insert = requires(typename T::iterator (container_base<T>::*insert)(typename T::const_iterator,
+                                                                                     Element)) {
+  insert = &T::insert;
+};
+
+/// Whether `T` derives from a container, and a load runs only that container's functions.
+template <class T>
+concept extends_container = requires {
+  requires !is_one_member<T> && is_one_member<container_base<T>>;
+  requires inherits_insert<T, const typename T::value_type&> || inherits_insert<T, typename T::value_type>;
+};
+
 } // namespace troupe::typed_parts

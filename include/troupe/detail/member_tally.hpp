@@ -17,9 +17,10 @@ namespace troupe::typed_parts {
 /// What all runs of one `inspect` have passed. Each run has its own sample of the type.
 class member_tally {
 public:
-  /// With `watches_bytes`, an `inspect` that changes the object behind its last call is unclear.
+  /// With `watches_bytes`, an `inspect` that changes the object outside of its calls may set other members.
   void begin_run(const void* object, std::size_t size, bool watches_bytes);
-  void end_run();
+  /// Notes whether the `inspect` itself has changed the object. It runs before each call, and at the end of a run.
+  void compare_bytes();
 
   /// Notes the end of a call of the inspector. The `number` 0 stands for an unknown call.
   void note_call(int number);
@@ -33,6 +34,8 @@ public:
   [[nodiscard]] bool is_inside(const void* field) const { return offset_of(field) < object_.size(); }
   /// Returns whether a part of that field was passed by itself, too.
   [[nodiscard]] bool has_part_of(const void* field, std::size_t size) const;
+  /// Returns whether the `inspect` sets members itself, or has a local variable or a load callback that may.
+  [[nodiscard]] bool may_set_others() const { return has_set_members_ || outside_ > 0 || has_load_callback_; }
   /// Returns how many members were passed or omitted on purpose. Returns nothing if the `inspect` may set others.
   [[nodiscard]] std::optional<std::size_t> count(int calls_in_source) const;
 
@@ -48,6 +51,7 @@ private:
   std::size_t outside_ = 0;            ///< The members of this run's local variables, proxies and getters.
   std::optional<std::size_t> omitted_; ///< It is set if this run has called `omit`.
   bool has_load_callback_ = false;
+  bool has_set_members_ = false;
   bool is_unclear_ = false;
 };
 
