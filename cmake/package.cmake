@@ -29,6 +29,8 @@ if(TROUPE_PROGRAM)
           EXCLUDE_FROM_ALL)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION /usr/share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL
           PATTERN Doxyfile EXCLUDE)
+  install(FILES ${PROJECT_SOURCE_DIR}/CHANGELOG.md DESTINATION /usr/share/doc/troupe RENAME releases.md COMPONENT service
+          EXCLUDE_FROM_ALL) # Debian keeps the name `changelog` for its own format.
   install(FILES ${packaging}/prometheus/alerts.yml ${packaging}/grafana/dashboard.json
           DESTINATION /usr/share/doc/troupe COMPONENT service EXCLUDE_FROM_ALL)
   install(CODE "execute_process(COMMAND python3 \"${packaging}/manuals.py\" \"$<TARGET_FILE:troupe>\"
