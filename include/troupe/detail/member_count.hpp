@@ -65,7 +65,7 @@ struct member_search {
   static constexpr std::optional<std::size_t> count() {
     using known = std::make_index_sequence<Known>;
     if constexpr (Known > most)
-      return std::nullopt;
+      return std::nullopt; // NOLINT(bugprone-branch-clone): the conditions between must not be instantiated.
     else if constexpr (takes(std::make_index_sequence<Known + Step>{}))
       return count<Known + Step, 2 * Step>();
     else if constexpr (Step > 1)
