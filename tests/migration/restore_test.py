@@ -220,7 +220,7 @@ class RestoredUsers(Case):
             node("FLUSHALL")
             output = restore(self, node, *flags).require_end(0)
             self.assertEqual((self.working(node), node("EXISTS", "key")), (logins, "--users-only" not in flags))
-            self.assertEqual('"app", "default", "gone"\n--users ' in output, flags in ([], ["--replace"]), output)
+            self.assertEqual('"app", "default", "gone"\nto add ' in output, flags in ([], ["--replace"]), output)
         restore(self, node, "--users").require_end(1, "--users-only", "Nothing was written")
         restore(self, node, "--users-only").require_end(0, "kept as the cluster had them")
         restore(self, node, "--users", "--keys-only").require_end(2, "give one of the two")
