@@ -2,6 +2,7 @@
 import os
 import pathlib
 import re
+import socket
 import subprocess
 import unittest
 
@@ -158,6 +159,23 @@ class StrayFiles(Case):
         for name in "a\nb", "c", "d", "e":
             (self.folder / "data" / name).touch()
         check(self, start, 5, ': ".keep", "a?b", "c" and 2 more. ')
+
+
+class ForgottenCa(Case):
+    def test_no_password_goes_to_another_host_that_takes_only_tls(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(60)
+        (self.folder / "password").write_text("secret-word\n")
+        (self.folder / "password").chmod(0o600)
+        # The address 0.0.0.0 reaches this machine, and does not count as loopback.
+        tool = self.troupe("member", "list", "--at", f"0.0.0.0:{listener.getsockname()[1]}", "--password-file",
+                           "password")
+        connection = self.enterContext(listener.accept()[0])
+        first_bytes = connection.recv(4096)
+        connection.sendall(b"-DENIED this node takes TLS only; give redis-cli --tls --cacert FILE, "
+                           b"or troupe --tls-ca FILE\r\n")
+        self.assertNotIn(b"secret-word", first_bytes)
+        tool.require_end(1, "--tls-ca")
 
 
 if __name__ == "__main__":
