@@ -2,7 +2,7 @@
 /// The logger of all actors.
 #pragma once
 
-#include "actors/log_scope.hpp"
+#include "actors/support/log_scope.hpp"
 #include "troupe/logging.hpp"
 #include "troupe/types.hpp"
 

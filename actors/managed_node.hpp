@@ -2,8 +2,8 @@
 /// How a `node_config` is read, for `node` and `durable_peer` alike.
 #pragma once
 
-#include "actors/log_scope.hpp"
 #include "actors/running_node.hpp"
+#include "actors/support/log_scope.hpp"
 #include "messages/library_names.hpp"
 #include "persistence/library_errors.hpp"
 #include "troupe/node.hpp"

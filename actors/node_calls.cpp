@@ -3,7 +3,7 @@
 #include "actors/link/tickets.hpp"
 #include "actors/loop/calling_thread.hpp"
 #include "actors/members/remedies.hpp"
-#include "actors/peer/handover_wait.hpp"
+#include "actors/peer/policies/handover_wait.hpp"
 #include "messages/library_names.hpp"
 
 #include <algorithm>

@@ -12,7 +12,7 @@ endif()
 
 set(folders include messages persistence actors stage app/health app/http examples tests/bench tests/embedding
             tests/library tests/links tests/loop tests/scripted tests/shards tests/stories tests/support)
-set(exempt "/seam/|^include/troupe/(compat|detail/local_message|remote_fields)\\.hpp$|^actors/local_message\\.cpp$|^examples/caf_1_")
+set(exempt "/seam/|^include/troupe/(compat|detail/local_message|remote_fields)\\.hpp$|^examples/caf_1_")
 
 set(version_tests "CAF_(MAJOR_|MINOR_)?VERSION" "TROUPE_CAF_1" "CAF_ENABLE_TYPE_ID_CHECKS")
 set(only_0_17

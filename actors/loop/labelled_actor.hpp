@@ -2,8 +2,8 @@
 /// Gives a log label to the actors that are no `on_loop`.
 #pragma once
 
-#include "actors/log_scope.hpp"
 #include "actors/seam/seam.hpp"
+#include "actors/support/log_scope.hpp"
 
 #include <caf/all.hpp>
 

@@ -1,7 +1,7 @@
 #include "actors/members/change.hpp"
 
 #include "actors/peer/quorum.hpp"
-#include "actors/shell_word.hpp"
+#include "actors/support/shell_word.hpp"
 #include "messages/phrases.hpp"
 #include "messages/wire.hpp"
 

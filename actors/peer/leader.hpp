@@ -2,12 +2,12 @@
 /// The leader takes commands and reads, and commits what a quorum has (paper §5.3, §5.4).
 #pragma once
 
-#include "actors/peer/apply_trials.hpp"
-#include "actors/peer/commit_pace.hpp"
 #include "actors/peer/leader_log.hpp"
+#include "actors/peer/policies/apply_trials.hpp"
+#include "actors/peer/policies/commit_pace.hpp"
+#include "actors/peer/policies/time_keeper.hpp"
 #include "actors/peer/quorum.hpp"
 #include "actors/peer/raft_state.hpp"
-#include "actors/peer/time_keeper.hpp"
 
 namespace troupe::role {
 

@@ -3,9 +3,9 @@
 #pragma once
 
 #include "actors/members/pending_changes.hpp"
-#include "actors/peer/level_agreement.hpp"
+#include "actors/peer/policies/level_agreement.hpp"
+#include "actors/peer/policies/snapshot_orders.hpp"
 #include "actors/peer/raft.hpp"
-#include "actors/peer/snapshot_orders.hpp"
 #include "actors/requests/overtime.hpp"
 #include "messages/application.hpp"
 #include "messages/timer_slack.hpp"

@@ -2,14 +2,14 @@
 /// All decisions of a peer: Raft, and what connects it with clients, applier, disk and replicators.
 #pragma once
 
-#include "actors/peer/agenda_driver.hpp"
-#include "actors/peer/applier_watch.hpp"
-#include "actors/peer/apply_feed.hpp"
-#include "actors/peer/clock_warnings.hpp"
-#include "actors/peer/evaluations.hpp"
-#include "actors/peer/hash_schedule.hpp"
-#include "actors/peer/latency_meter.hpp"
-#include "actors/peer/snapshot_schedule.hpp"
+#include "actors/peer/policies/agenda_driver.hpp"
+#include "actors/peer/policies/applier_watch.hpp"
+#include "actors/peer/policies/apply_feed.hpp"
+#include "actors/peer/policies/clock_warnings.hpp"
+#include "actors/peer/policies/evaluations.hpp"
+#include "actors/peer/policies/hash_schedule.hpp"
+#include "actors/peer/policies/latency_meter.hpp"
+#include "actors/peer/policies/snapshot_schedule.hpp"
 #include "actors/requests/session_start.hpp"
 #include "messages/founding.hpp"
 #include "messages/program.hpp"

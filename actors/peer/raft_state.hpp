@@ -3,12 +3,12 @@
 #pragma once
 
 #include "actors/members/history.hpp"
-#include "actors/peer/apply_backlog.hpp"
 #include "actors/peer/durability.hpp"
 #include "actors/peer/election_timer.hpp"
 #include "actors/peer/leader_watch.hpp"
 #include "actors/peer/log.hpp"
-#include "actors/peer/log_clock.hpp"
+#include "actors/peer/policies/apply_backlog.hpp"
+#include "actors/peer/policies/log_clock.hpp"
 #include "actors/peer/raft_events.hpp"
 #include "actors/peer/read_lease.hpp"
 #include "messages/feature_level.hpp"

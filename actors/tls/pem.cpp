@@ -1,6 +1,6 @@
 #include "actors/tls/pem.hpp"
 
-#include "actors/shell_word.hpp"
+#include "actors/support/shell_word.hpp"
 
 #include <sys/stat.h>
 #include <sys/statvfs.h>

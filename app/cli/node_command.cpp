@@ -4,7 +4,7 @@
 #include "actors/loop/escaped_exception.hpp"
 #include "actors/loop/event_loop.hpp"
 #include "actors/peer/handles.hpp"
-#include "actors/peer/handover_wait.hpp"
+#include "actors/peer/policies/handover_wait.hpp"
 #include "actors/running_node.hpp"
 #include "app/cli/members/joining.hpp"
 #include "app/cli/node/join_mark.hpp"

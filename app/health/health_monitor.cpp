@@ -1,6 +1,6 @@
 #include "app/health/health_monitor.hpp"
 
-#include "actors/peer/member_clocks.hpp"
+#include "actors/peer/policies/member_clocks.hpp"
 #include "messages/disk_space.hpp"
 
 #include <algorithm>

@@ -2,8 +2,8 @@
 
 #include "actors/link/socket.hpp"
 #include "actors/log_quotes.hpp"
-#include "actors/log_throttle.hpp"
 #include "actors/logging.hpp"
+#include "actors/support/log_throttle.hpp"
 #include "app/http/channel.hpp"
 #include "app/http/routes.hpp"
 #include "troupe/node.hpp"

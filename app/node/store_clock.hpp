@@ -2,7 +2,7 @@
 /// The store's time as this node estimates it between entries.
 #pragma once
 
-#include "actors/peer/member_clocks.hpp"
+#include "actors/peer/policies/member_clocks.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -2,7 +2,7 @@
 /// The lines that a node logs about its clients.
 #pragma once
 
-#include "actors/log_throttle.hpp"
+#include "actors/support/log_throttle.hpp"
 #include "app/connection/connection.hpp"
 #include "app/server/server_events.hpp"
 #include "app/store/replica_events.hpp"

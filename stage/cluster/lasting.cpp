@@ -1,7 +1,7 @@
 #include "stage/cluster/lasting.hpp"
 
 #include "actors/peer/handles.hpp"
-#include "actors/peer/handover_backoff.hpp"
+#include "actors/peer/policies/handover_backoff.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/slow_disks.hpp"
 #include "stage/cluster/world.hpp"

@@ -1,7 +1,7 @@
 #include "stage/cluster/slow_disks.hpp"
 
 #include "actors/answering.hpp"
-#include "actors/peer/handover_wait.hpp"
+#include "actors/peer/policies/handover_wait.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/world.hpp"
 

@@ -1,5 +1,5 @@
 // Slow disks, appliers that lag, and followers that were rolled back (docs/decisions/0047-slow-parts.md).
-#include "actors/peer/handover_wait.hpp"
+#include "actors/peer/policies/handover_wait.hpp"
 #include "tests/cores/lone_peer.hpp"
 #include "troupe/message_codec.hpp"
 

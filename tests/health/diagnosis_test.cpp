@@ -1,5 +1,5 @@
 // Three health monitors exchange reports on a virtual clock, and each node's diagnosis is read.
-#include "actors/peer/latency_meter.hpp"
+#include "actors/peer/policies/latency_meter.hpp"
 #include "app/cli/members/applied_watch.hpp"
 #include "app/health/diagnosis.hpp"
 #include "app/health/shard_status.hpp"

@@ -1,4 +1,4 @@
-#include "actors/log_throttle.hpp"
+#include "actors/support/log_throttle.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // Committed entries reach the applier once and in order, from memory or from the disk.
-#include "actors/peer/apply_feed.hpp"
+#include "actors/peer/policies/apply_feed.hpp"
 #include "tests/peer/leader_parts.hpp"
 
 using namespace troupe;

@@ -1,6 +1,6 @@
 // A leader's side of requests: marks, pieces, and reports of long evaluations.
 #include "actors/applier/applier_core.hpp"
-#include "actors/peer/evaluations.hpp"
+#include "actors/peer/policies/evaluations.hpp"
 #include "messages/allocation_meter.hpp"
 #include "messages/fork_abandoned.hpp"
 #include "tests/cores/lone_peer.hpp"

@@ -1,5 +1,5 @@
 // When a node promises a feature level, when a leader appends it, and what a request for it gets.
-#include "actors/peer/level_agreement.hpp"
+#include "actors/peer/policies/level_agreement.hpp"
 
 #include <doctest/doctest.h>
 

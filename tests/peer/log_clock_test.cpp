@@ -1,5 +1,5 @@
 // How a leader sets and corrects log time by the wall clocks of its members.
-#include "actors/peer/log_clock.hpp"
+#include "actors/peer/policies/log_clock.hpp"
 #include "messages/log_offsets.hpp"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // What counts as an applier's progress, and how that moves deadlines and limits.
 #include "actors/applier/applier_core.hpp"
 #include "actors/applier/call_size.hpp"
-#include "actors/peer/applier_probes.hpp"
+#include "actors/peer/policies/applier_probes.hpp"
 #include "actors/port/batch_deadlines.hpp"
 #include "tests/peer/leader_parts.hpp"
 

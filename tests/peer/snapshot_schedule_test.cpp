@@ -1,5 +1,5 @@
 // When a peer takes a snapshot, and when its log may go.
-#include "actors/peer/snapshot_schedule.hpp"
+#include "actors/peer/policies/snapshot_schedule.hpp"
 #include "messages/snapshot_content.hpp"
 #include "tests/peer/leader_parts.hpp"
 

@@ -2,7 +2,7 @@
 /// Decides who leads: preferred leaders, handovers, and an operator's transfers.
 #pragma once
 
-#include "actors/peer/handover_backoff.hpp"
+#include "actors/peer/policies/handover_backoff.hpp"
 #include "actors/shards/group/leadership.hpp"
 #include "actors/shards/routing/cluster_picture.hpp"
 #include "actors/shards/routing/relay_routes.hpp"

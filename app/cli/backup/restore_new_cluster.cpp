@@ -1,5 +1,5 @@
 // `troupe restore --data`: the file's keys go into a store in memory, whose snapshot founds the cluster.
-#include "actors/shell_word.hpp"
+#include "actors/support/shell_word.hpp"
 #include "app/cli/backup/backup_command.hpp"
 #include "app/cli/backup/mapped_file.hpp"
 #include "app/cli/backup/store_loader.hpp"

@@ -1,6 +1,6 @@
 #include "app/cli/cert/cert_command.hpp"
 
-#include "actors/shell_word.hpp"
+#include "actors/support/shell_word.hpp"
 #include "actors/tls/names.hpp"
 #include "app/cli/backup/backup_file.hpp"
 #include "app/cli/cert/authority.hpp"

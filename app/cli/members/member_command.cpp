@@ -1,7 +1,7 @@
 #include "app/cli/members/member_command.hpp"
 
 #include "actors/members/change.hpp"
-#include "actors/shell_word.hpp"
+#include "actors/support/shell_word.hpp"
 #include "app/cli/backup/backup_file.hpp"
 #include "app/cli/members/next_steps.hpp"
 #include "app/cli/members/shard_command.hpp"

@@ -1,7 +1,7 @@
 #include "app/cli/members/next_steps.hpp"
 
 #include "actors/members/change.hpp"
-#include "actors/shell_word.hpp"
+#include "actors/support/shell_word.hpp"
 
 #include <algorithm>
 

@@ -2,9 +2,9 @@
 
 #include "actors/link/socket.hpp"
 #include "actors/log_quotes.hpp"
-#include "actors/log_throttle.hpp"
 #include "actors/logging.hpp"
 #include "actors/members/remedies.hpp"
+#include "actors/support/log_throttle.hpp"
 #include "app/cli/options/plain_text.hpp"
 #include "messages/shard_map.hpp"
 #include "persistence/data_directory.hpp"

@@ -1,6 +1,6 @@
 #include "app/cli/recover/effect_ids.hpp"
 
-#include "actors/interface_file.hpp"
+#include "actors/records/interface_file.hpp"
 #include "app/cli/recover/log_source.hpp"
 #include "app/kv/command.hpp"
 #include "messages/snapshot_content.hpp"

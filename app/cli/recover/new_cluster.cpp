@@ -1,6 +1,6 @@
 #include "app/cli/recover/new_cluster.hpp"
 
-#include "actors/interface_file.hpp"
+#include "actors/records/interface_file.hpp"
 #include "app/cli/recover/data_copy.hpp"
 #include "messages/founding.hpp"
 #include "persistence/given_up.hpp"

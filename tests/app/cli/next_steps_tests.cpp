@@ -1,7 +1,7 @@
 // The command that `troupe member add` prints for the new node, and its warning about a lone founder.
 #include "app/cli/members/next_steps.hpp"
 
-#include "actors/shell_word.hpp"
+#include "actors/support/shell_word.hpp"
 
 #include <doctest/doctest.h>
 

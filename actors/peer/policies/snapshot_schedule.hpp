@@ -2,10 +2,10 @@
 /// Decides when a peer takes a snapshot, and how far it then compacts the log (paper §7).
 #pragma once
 
-#include "actors/log_throttle.hpp"
-#include "actors/peer/handover_backoff.hpp"
 #include "actors/peer/peer_context.hpp"
+#include "actors/peer/policies/handover_backoff.hpp"
 #include "actors/peer/snapshot_policy.hpp"
+#include "actors/support/log_throttle.hpp"
 
 #include <deque>
 

@@ -1,4 +1,4 @@
-#include "actors/peer/log_clock.hpp"
+#include "actors/peer/policies/log_clock.hpp"
 
 #include "messages/log_offsets.hpp"
 #include "messages/mutant_names.hpp"

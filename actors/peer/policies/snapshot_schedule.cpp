@@ -1,4 +1,4 @@
-#include "actors/peer/snapshot_schedule.hpp"
+#include "actors/peer/policies/snapshot_schedule.hpp"
 
 #include "actors/log_quotes.hpp"
 #include "messages/disk_space.hpp"

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/peer/peer_context.hpp"
-#include "actors/peer/silence_watch.hpp"
+#include "actors/peer/policies/silence_watch.hpp"
 
 namespace troupe {
 

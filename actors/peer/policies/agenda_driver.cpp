@@ -1,4 +1,4 @@
-#include "actors/peer/agenda_driver.hpp"
+#include "actors/peer/policies/agenda_driver.hpp"
 
 #include "messages/monitor_commands.hpp"
 #include "messages/mutant_names.hpp"

@@ -3,8 +3,8 @@
 /// See docs/decisions/0024-scripts.md.
 #pragma once
 
-#include "actors/peer/evaluation_reporter.hpp"
 #include "actors/peer/peer_context.hpp"
+#include "actors/peer/policies/evaluation_reporter.hpp"
 
 #include <deque>
 #include <memory>

@@ -1,5 +1,5 @@
 // docs/internals/disk-format.md describes the files.
-#include "actors/layout_file.hpp"
+#include "actors/records/layout_file.hpp"
 
 #include "messages/program_version.hpp"
 #include "messages/wire.hpp"

@@ -2,7 +2,7 @@
 /// Log time: what a leader stamps its entries with. See docs/decisions/0020-log-time.md.
 #pragma once
 
-#include "actors/peer/member_clocks.hpp"
+#include "actors/peer/policies/member_clocks.hpp"
 
 namespace troupe {
 

@@ -1,7 +1,7 @@
 // docs/internals/disk-format.md describes the file.
-#include "actors/interface_file.hpp"
+#include "actors/records/interface_file.hpp"
 
-#include "actors/layout_file.hpp"
+#include "actors/records/layout_file.hpp"
 #include "messages/features.hpp"
 #include "messages/snapshot_content.hpp"
 #include "persistence/inspected_files.hpp"

@@ -1,4 +1,4 @@
-#include "actors/peer/latency_meter.hpp"
+#include "actors/peer/policies/latency_meter.hpp"
 
 #include <algorithm>
 #include <utility>

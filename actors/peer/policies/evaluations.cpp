@@ -1,4 +1,4 @@
-#include "actors/peer/evaluations.hpp"
+#include "actors/peer/policies/evaluations.hpp"
 
 #include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"

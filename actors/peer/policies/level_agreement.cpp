@@ -1,4 +1,4 @@
-#include "actors/peer/level_agreement.hpp"
+#include "actors/peer/policies/level_agreement.hpp"
 
 #include "actors/members/change.hpp"
 #include "messages/features.hpp"

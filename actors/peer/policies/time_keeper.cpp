@@ -1,4 +1,4 @@
-#include "actors/peer/time_keeper.hpp"
+#include "actors/peer/policies/time_keeper.hpp"
 
 #include "messages/application.hpp"
 #include "messages/features.hpp"

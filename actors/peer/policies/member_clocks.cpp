@@ -1,4 +1,4 @@
-#include "actors/peer/member_clocks.hpp"
+#include "actors/peer/policies/member_clocks.hpp"
 
 #include "actors/peer/quorum.hpp"
 

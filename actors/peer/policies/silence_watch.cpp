@@ -1,4 +1,4 @@
-#include "actors/peer/silence_watch.hpp"
+#include "actors/peer/policies/silence_watch.hpp"
 
 #include "messages/mutant_names.hpp"
 

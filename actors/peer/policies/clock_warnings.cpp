@@ -1,4 +1,4 @@
-#include "actors/peer/clock_warnings.hpp"
+#include "actors/peer/policies/clock_warnings.hpp"
 
 #include "messages/features.hpp"
 #include "messages/library_names.hpp"

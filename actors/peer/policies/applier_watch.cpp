@@ -1,4 +1,4 @@
-#include "actors/peer/applier_watch.hpp"
+#include "actors/peer/policies/applier_watch.hpp"
 
 #include "messages/mutant_names.hpp"
 

@@ -1,4 +1,4 @@
-#include "actors/peer/evaluation_reporter.hpp"
+#include "actors/peer/policies/evaluation_reporter.hpp"
 
 #include <algorithm>
 #include <chrono>

@@ -1,4 +1,4 @@
-#include "actors/peer/apply_feed.hpp"
+#include "actors/peer/policies/apply_feed.hpp"
 
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"

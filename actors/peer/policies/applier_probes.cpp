@@ -1,4 +1,4 @@
-#include "actors/peer/applier_probes.hpp"
+#include "actors/peer/policies/applier_probes.hpp"
 
 #include "messages/mutant_names.hpp"
 

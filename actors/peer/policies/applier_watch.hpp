@@ -2,10 +2,10 @@
 /// Notices an applier that is stuck, or far behind a follower's. See docs/decisions/0047-slow-parts.md.
 #pragma once
 
-#include "actors/log_throttle.hpp"
-#include "actors/peer/applier_probes.hpp"
-#include "actors/peer/handover_backoff.hpp"
 #include "actors/peer/peer_context.hpp"
+#include "actors/peer/policies/applier_probes.hpp"
+#include "actors/peer/policies/handover_backoff.hpp"
+#include "actors/support/log_throttle.hpp"
 
 #include <map>
 #include <optional>
