@@ -223,13 +223,20 @@ constexpr std::array rows{
     mutant_row{mutant::U12, "U12", "a hang is noticed only while an entry waits", "-"},
     mutant_row{mutant::U13, "U13", "a probe ends at the applier, though the service hangs", "-"},
     mutant_row{mutant::U14, "U14", "an idle service gets probes", "-"},
-    mutant_row{mutant::U15, "U15", "a transfer begins without a trial of the successor", "-"},
+    mutant_row{mutant::U15, "U15", "a transfer goes to a successor that is far behind", "-"},
     mutant_row{mutant::U16, "U16", "a removal takes away the last voter that can serve", "-"},
     mutant_row{mutant::U17, "U17", "a removal waits though the leaving voter hangs, too", "-"},
     mutant_row{mutant::U18, "U18", "a committed command is overdue though commands finish", "-"},
     mutant_row{mutant::U19, "U19", "one call gets as many costly commands as cheap ones", "-"},
     mutant_row{mutant::U20, "U20", "reads behind a hung applier count against no limit", "-"},
     mutant_row{mutant::U21, "U21", "the commands of one call or delivery show no progress", "-"},
+    mutant_row{mutant::U34, "U34", "a hang begins after ten election timeouts, whatever the deadline", "-"},
+    mutant_row{mutant::U35, "U35", "a member is far behind though all others are as slow", "-"},
+    mutant_row{mutant::U36, "U36", "a member's first applied index counts as no lag", "-"},
+    mutant_row{mutant::U37, "U37", "an idle follower that hangs reports its applied index", "-"},
+    mutant_row{mutant::U38, "U38", "a busy service gets one command at a time", "-"},
+    mutant_row{mutant::U39, "U39", "a node takes a member's address from a caller", "-"},
+    mutant_row{mutant::U40, "U40", "candidates that get slow pre-votes together stand together", "-"},
 };
 
 } // namespace

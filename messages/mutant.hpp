@@ -238,6 +238,13 @@ enum class mutant : std::uint8_t {
   U19,
   U20,
   U21,
+  U34,
+  U35,
+  U36,
+  U37,
+  U38,
+  U39,
+  U40,
 };
 
 /// The one that is awake. It changes only while no node exists.

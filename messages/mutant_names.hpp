@@ -213,13 +213,20 @@
   each(U12, hang_needs_entry) \
   each(U13, probe_skips_service) \
   each(U14, probe_wakes_service) \
-  each(U15, successor_untried) \
-  each(U16, removal_untried) \
+  each(U15, successor_far_behind) \
+  each(U16, last_able_voter_leaves) \
   each(U17, hung_voter_stays) \
   each(U18, deadline_ignores_progress) \
   each(U19, calls_ignore_cost) \
   each(U20, reads_pile_up) \
   each(U21, progress_hides_in_call) \
+  each(U34, patience_ignores_deadline) \
+  each(U35, lag_is_absolute) \
+  each(U36, first_report_is_trusted) \
+  each(U37, hung_follower_seems_able) \
+  each(U38, service_gets_single_commands) \
+  each(U39, address_from_caller) \
+  each(U40, candidates_stay_together) \
   each(W1, switches_version_early) \
   each(W2, snapshot_omits_version) \
   each(W3, message_before_version) \

@@ -119,7 +119,7 @@ bool leader::finish_step() {
 // `match`, and never lowers it. A member's reply of a higher term has already deposed the leader (`raft::admit`).
 bool leader::is_current(peer_id id, term_number term, std::uint32_t incarnation) const {
   const auto found = followers_.find(id);
-  const bool is_of_this_term = term == peer_.term() || TROUPE_MUTANT(R15);
+  const bool is_of_this_term = term == peer_.term() || TROUPE_MUTANT(trusts_old_term_reply);
   return is_of_this_term && found != followers_.end() && found->second.incarnation == incarnation;
 }
 

@@ -46,7 +46,7 @@ change_step leader::try_transfer(const change_request& request) {
     if ((request.id == nobody || id == request.id) && could_lead(id))
       successors.push_back(id);
   const auto trial = try_members(request, successors);
-  if (trial.has_passed || TROUPE_MUTANT(successor_untried))
+  if (trial.has_passed || TROUPE_MUTANT(successor_far_behind))
     return {kind::done, hand_over(request.id)};
   if (trial.is_over)
     trials_.end(request);
@@ -62,7 +62,7 @@ std::string leader::why_voter_stays(const change_request& request, const members
   const auto id = request.id;
   const auto staying = next.ids().incoming;
   const bool loses_vote = peer_.members().is_voter(id) && std::ranges::count(staying, id) == 0;
-  if (!loses_vote || TROUPE_MUTANT(removal_untried))
+  if (!loses_vote || TROUPE_MUTANT(last_able_voter_leaves))
     return {};
   const bool is_away = id != peer_.self && (followers_.at(id).has_hung_up || !is_connected(followers_.at(id)));
   if (is_away)

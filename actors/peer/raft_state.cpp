@@ -34,7 +34,7 @@ raft_state::raft_state(peer_id self, group_id group, const recovered_members& me
     vote = {log.last_position().term, nobody};
     disk = {vote, log.last_index()};
   }
-  if (TROUPE_MUTANT(P16) && log.last_index() > commit) {
+  if (TROUPE_MUTANT(restart_forgets_log) && log.last_index() > commit) {
     log.truncate_from(commit.next());
     disk.cut(commit.next());
   }
