@@ -11,6 +11,8 @@ inline constexpr auto not_done = "ERR not done: ";
 inline constexpr auto try_again = "; try again";
 /// Follows the name of a member that a leader cannot count on.
 inline constexpr auto not_connected = " is not connected";
+/// Follows the name of a sound member that has not stored all that a wait asks for.
+inline constexpr auto lacks_entries = " lacks recent entries";
 /// Follows the cost of a repair that needs only the operator's consent.
 inline constexpr auto if_disks_return = " If the missing disks";
 /// An upgrade has failed after the members have promised the new level.

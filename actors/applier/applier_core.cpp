@@ -88,8 +88,10 @@ std::size_t applier_core::size_of_call(call_size call_sizes::*kind) {
 }
 
 void applier_core::advance(applier_probe) {
-  out_.probes_service = service_ != nullptr;
-  out_.to_peer.emplace_back(applier_progress{.answers_probe = true});
+  if (service_)
+    out_.probes_service = true;
+  else
+    out_.to_peer.emplace_back(applier_progress{.answers_probe = true});
   work_.pop_front();
 }
 
@@ -125,10 +127,6 @@ void applier_core::advance(entries& batch) {
   if (!batch.is_done()) {
     const auto place = batch.take_place();
     place ? execute(*place) : apply_commands(batch);
-  } else { // A leader judges others by such empty entries. But its own work waits for the one that opens its term.
-    const bool is_alone = batch.last() == batch.batches().front().first();
-    const auto term_before = is_alone ? applied_term_ : batch.batch_of(batch.last().before()).term();
-    out_.probes_service = service_ && term_before == batch.batches().back().term();
   }
   if (batch.is_done() && !hashes_.is_due() && out_.failure.empty()) {
     pass_time(batch);

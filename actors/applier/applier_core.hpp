@@ -33,8 +33,8 @@ struct applier_output {
   std::vector<
       std::variant<applied, state_view_taken, session_answers, evaluation_begun, entries_evaluated, applier_progress>>
       to_peer;
-  bool probes_service = false;                ///< `to_peer` is true only once the service is known not to hang.
-  std::optional<build_state> build;           ///< The disk worker answers with `state_built`.
+  bool probes_service = false;      ///< The actor answers the peer's probe, once the service is known not to hang.
+  std::optional<build_state> build; ///< The disk worker answers with `state_built`.
   std::shared_ptr<built_state> old_state;     ///< To be freed elsewhere, because that takes time.
   std::optional<service_delivery> to_service; ///< `service_done` is to follow.
   std::vector<visit_machines> visits;         ///< The finished visits, in order of arrival.

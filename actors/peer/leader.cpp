@@ -1,5 +1,6 @@
 #include "actors/peer/leader.hpp"
 
+#include "messages/disk_space.hpp"
 #include "messages/features.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
@@ -14,11 +15,9 @@ leader::leader(raft_state& peer) : peer_{peer} {
   for (const auto id : peer_.members().members()) {
     if (id == peer_.self)
       continue;
-    auto& one = followers_[id];
-    one.probe_from = peer_.log.last_position();
+    auto& one = followers_.emplace(id, fresh_follower(1)).first->second;
     if (!peer_.rolled_back.contains(id))
-      one.sent_at = peer_.now;   // The follower gets an election timeout to answer, before `tick` misses it.
-    one.backlog = peer_.backlog; // The entries that wait here have waited as long there.
+      one.sent_at = peer_.now; // The follower gets an election timeout to answer, before `tick` misses it.
   }
   peer_.out.followers_changed = true;
   peer_.set_leader(peer_.self);
@@ -27,6 +26,10 @@ leader::leader(raft_state& peer) : peer_{peer} {
   // The course's tests turn it off, because they expect their first command at index 1.
   if (peer_.options.term_start_no_op)
     log_.append(single_entry(entry_kind::no_op));
+}
+
+follower_progress leader::fresh_follower(std::uint32_t incarnation) const {
+  return {incarnation, peer_.log.last_position(), {peer_.backlog, peer_.now}};
 }
 
 void leader::end(refusal why) {
@@ -157,8 +160,9 @@ next_role leader::handle(const follower_heard& report) {
   if (report.is_rolled_back || peer_.rolled_back.contains(report.follower))
     return {};
   auto& one = followers_.at(report.follower);
-  note_applied(one, report); // These two compare the report with the marks as they were.
-  note_if_spare(one, report);
+  if (report.times && report.sent_at >= one.sent_at) // A reply that has waited has an old applied index.
+    one.lag.note_reply(report.applied, peer_.applied, peer_.now);
+  note_if_spare(one, report); // It compares the report with the marks as they were.
   one.match = std::max(one.match, report.match);
   one.sent_at = std::max(one.sent_at, report.sent_at);
   one.read_round = std::max(one.read_round, report.read_round);
@@ -187,7 +191,7 @@ next_role leader::advance() {
   auto held = at_quorum(&follower_progress::match, own);
   if (TROUPE_MUTANT(joint_ignores_old_voters))
     held = majority_value(peer_.members().incoming,
-                          [&](auto id) { return id == peer_.self ? own : followers_[id].match; });
+                          [&](auto id) { return id == peer_.self ? own : followers_.at(id).match; });
   bool commits = held > peer_.commit && peer_.log.term_at(held) == peer_.term();
   if (TROUPE_MUTANT(commits_old_term))
     commits = held > peer_.commit;
@@ -195,18 +199,8 @@ next_role leader::advance() {
     peer_.set_commit(held);
   log_.forget_committed();
   confirm_reads();
-  advance_transfer();
+  handover_.advance(reads_.size() > 0);
   return advance_change();
-}
-
-// The applied index helps to choose a successor. Only the newest reply counts: one that has waited has an old index.
-void leader::note_applied(follower_progress& one, const follower_heard& report) {
-  if (!report.times || report.sent_at < one.sent_at)
-    return;
-  if (one.applied && report.applied > one.applied)
-    one.applied_at = peer_.now;
-  one.applied = report.applied;
-  one.backlog.note_applied(report.applied.value_or(peer_.commit));
 }
 
 // A follower is spare if the quorum was complete before its reply came. It then gets fewer and larger requests.
@@ -389,7 +383,7 @@ void leader::note_rollback(peer_id id) {
   peer_.warn("event=follower_rolled_back follower=", id, " acknowledged=", one.match,
              " why=\"it lacks entries that it has acknowledged, as after a revert of its machine\""
              " remedy=\"it is refilled once all other voters answer; see troupe status\"");
-  one = {one.incarnation, one.probe_from};
+  one = {one.incarnation, one.probe_from, {peer_.backlog, peer_.now}};
   read_lease_.release();
   refill_rolled_back();
 }
@@ -443,8 +437,26 @@ next_role leader::tick(bool was_paused) {
   static_cast<void>(keep_time());
   measure_followers();
   has_update_ = true; // The update renews the replicators' `send_deadline`, so their heartbeats go on.
-  advance_transfer();
+  handover_.advance(reads_.size() > 0);
   return {};
+}
+
+change_step leader::hand_over(const troupe::hand_over& request) {
+  auto step = handover_.begin(request);
+  handover_.advance(reads_.size() > 0);
+  return step;
+}
+
+// A leader with a full disk refuses all commands, and its heartbeats keep the others from replacing it.
+// So it steps down as soon as a successor is ready. Each tick looks again.
+next_role leader::yield_if_full() {
+  const auto next = peer_.room.is_full ? handover_.resign(handover_reason::disk_full) : nobody;
+  if (next == nobody)
+    return {};
+  peer_.warn(is_resource_limit(peer_.room.cause) ? "event=step_down reason=resource_limit heir="
+                                                 : "event=step_down reason=disk_full heir=",
+             next, " cause=", std::string{name_of(peer_.room.cause)});
+  return {next_role::follower};
 }
 
 void leader::expire_reads() {
@@ -463,7 +475,7 @@ void leader::renew_recent_commit() {
 void leader::measure_followers() {
   for (auto& [id, one] : followers_) {
     one.clock.error = peer_.clock.error_of(id, peer_.now);
-    one.backlog.note_commit(peer_.commit, peer_.now);
+    one.lag.note_commit(peer_.commit, peer_.now);
   }
 }
 
@@ -502,15 +514,12 @@ log_index leader::least_connected_match() const {
   return least;
 }
 
-bool leader::is_connected(const follower_progress& one) const {
-  return one.sent_at > peer_.now - peer_.options.times.election_timeout_max;
-}
-
 // Waking up is nearly all that an idle node does. A member that is late or behind gets heartbeats as usual.
 bool leader::is_idle() const {
   const auto& times = peer_.options.times;
   const auto asked_at = std::max(read_at_, log_.appended_at());
-  if (times.idle_heartbeat <= times.heartbeat || peer_.now - asked_at < times.election_timeout_max || transfer_)
+  if (times.idle_heartbeat <= times.heartbeat || peer_.now - asked_at < times.election_timeout_max
+      || handover_.reason())
     return false;
   return std::ranges::all_of(followers_, [&](const auto& each) {
     return each.second.match == peer_.log.last_index() && each.second.sent_at > peer_.now - times.election_timeout_min;

@@ -55,6 +55,7 @@ bool leader_log::append_configuration(const membership& next) {
 
 bool leader_log::append_evaluated(const raft_event::evaluated& event) {
   const bool held_configuration = holds_configuration_;
+  released_at_ = peer_.now;
   if (!event.is_inserted)
     held_.drop(event.block.count);
   else if (first_entry(event.block).kind == entry_kind::mark)

@@ -41,6 +41,8 @@ public:
   [[nodiscard]] log_index last_accepted() const { return peer_.log.last_index() + gathered_.count() + held_.count(); }
   /// Returns when the last entry entered the log.
   [[nodiscard]] instant appended_at() const { return appended_at_; }
+  /// Returns when held entries last entered the log.
+  [[nodiscard]] instant released_at() const { return released_at_; }
 
 private:
   [[nodiscard]] bool fits(std::size_t held_bytes, std::size_t new_bytes) const;
@@ -56,6 +58,7 @@ private:
   held_blocks held_;
   bool holds_configuration_ = false;
   instant appended_at_ = peer_.now;
+  instant released_at_ = peer_.now;
 };
 
 } // namespace troupe

@@ -4,6 +4,7 @@
 // For example, voters 1, 2, 3 become 1, 2, 4. With one entry, nodes 2 and 3 could still elect a leader of the old
 // voters, while nodes 1 and 4 elect one of the new.
 #include "actors/peer/leader.hpp"
+#include "actors/peer/policies/patience.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/phrases.hpp"
 #include "messages/text.hpp"
@@ -14,13 +15,17 @@ bool leader::are_members_changing() const {
   return log_.holds_configuration() || peer_.commit < peer_.history.newest_index() || !peer_.members().outgoing.empty();
 }
 
-/// Returns whether a member replies, has disk space and a sound log, and has stored `recent_commit_`.
-bool leader::is_caught_up(peer_id id) const {
+/// Returns whether a member replies, and has disk space and a sound log.
+bool leader::is_sound(peer_id id) const {
   if (id == peer_.self)
     return !peer_.room.is_full;
   const auto& one = followers_.at(id);
   return !one.has_hung_up && one.sent_at > peer_.now - peer_.options.times.election_timeout_min && !one.is_disk_full
-      && one.can_vote && one.match >= recent_commit_;
+      && one.can_vote;
+}
+
+bool leader::is_caught_up(peer_id id) const {
+  return is_sound(id) && (id == peer_.self || followers_.at(id).match >= recent_commit_);
 }
 
 // Only one change is under way at a time. So a leader begins none until it has committed in its own term.
@@ -37,19 +42,46 @@ std::string leader::why_not_now(const change_request& request) const {
 }
 
 // Returns an empty string once each member has joined, has stored `index`, and has its final role.
+// A member that merely lacks entries is named last, and in other words. `troupe status --wait` relies on that.
 std::string leader::why_not_settled(log_index index) const {
+  const auto progress_of = [this](peer_id id) {
+    const auto match = followers_.at(id).match;
+    return match < peer_.commit ? ": it has " + text(match) + " of " + text(peer_.commit) + " entries" : "";
+  };
   for (const auto& [id, one] : peer_.history.newest().members) {
+    const bool awaits_vote = !one.votes && !one.stays_learner;
     if (one.is_invited())
       return node_name(id) + " is invited, and has not joined yet";
-    if (id != peer_.self && (!is_caught_up(id) || followers_.at(id).match < index))
-      return node_name(id) + phrases::not_connected + ", has no room, or has not caught up"
-          + (followers_.at(id).match < peer_.commit
-                 ? ": it has " + text(followers_.at(id).match) + " of " + text(peer_.commit) + " entries"
-                 : "");
-    if (!one.votes && !one.stays_learner)
+    if (id != peer_.self && !(awaits_vote ? is_caught_up(id) : is_sound(id)))
+      return node_name(id) + phrases::not_connected + ", has no room, or has not caught up" + progress_of(id);
+    if (awaits_vote)
       return node_name(id) + " is about to become a voter";
   }
+  for (const auto& [id, one] : followers_)
+    if (one.match < index)
+      return node_name(id) + phrases::lacks_entries + progress_of(id);
   return {};
+}
+
+duration leader::lag_of(peer_id id) const {
+  if (id == peer_.self)
+    return peer_.lag();
+  const auto& one = followers_.at(id);
+  return one.has_hung_up || !is_connected(one) ? member_lag::endless : one.lag.at(peer_.now);
+}
+
+// A new member votes before it has loaded its snapshot. So the last voter that can serve must not leave yet.
+// A voter that hangs or is lost has an endless lag. Nobody is far behind that, so such a voter stays removable.
+std::string leader::why_voter_stays(peer_id id, const membership& next) const {
+  const auto staying = next.ids().incoming;
+  const bool loses_vote = peer_.members().is_voter(id) && std::ranges::count(staying, id) == 0;
+  if (!loses_vote || TROUPE_MUTANT(last_able_voter_leaves))
+    return {};
+  const auto leaving = TROUPE_MUTANT(hung_voter_stays) ? duration::zero() : lag_of(id);
+  if (!std::ranges::all_of(staying, [&](peer_id each) { return is_far_behind(lag_of(each), leaving, peer_.options); }))
+    return {};
+  return "no voter but " + node_name(id) + " could serve now: their state machines are loading, hang, or are far "
+      + "behind; see troupe status, and try again when one has caught up";
 }
 
 change_step leader::change_members(const change_request& request) {
@@ -75,7 +107,7 @@ change_step leader::change_members(const change_request& request) {
     return {kind::later,
             "the voters would have no majority that is connected and has caught up; first bring back those that "
             "are away, or remove those that are lost for good"};
-  auto why = why_voter_stays(request, step.members);
+  auto why = why_voter_stays(request.id, step.members);
   if (!why.empty())
     return {kind::later, std::move(why)};
   return begin_change(std::move(step.members));
@@ -86,7 +118,7 @@ change_step leader::request_transfer(const change_request& request) {
   const bool is_done = request.id == nobody ? request.begun_with < peer_.term().value() : request.id == peer_.self;
   if (is_done)
     return {change_step::kind::done};
-  auto step = try_transfer(request);
+  auto step = hand_over({request.id});
   if (step.what == change_step::kind::refused)
     peer_.warn("event=handover_refused why=\"", step.why, "\"");
   return step;
@@ -114,7 +146,7 @@ void leader::adopt_configuration() {
   std::erase_if(followers_, [this](const auto& each) { return !peer_.members().is_member(each.first); });
   std::erase_if(peer_.rolled_back, [this](const auto& each) { return !followers_.contains(each.first); });
   // Incarnations begin at 65,536 times the version. So a reply to an earlier member with the same id is stale.
-  const follower_progress fresh{static_cast<std::uint32_t>(next.version << 16), peer_.log.last_position()};
+  const auto fresh = fresh_follower(static_cast<std::uint32_t>(next.version << 16));
   for (const auto id : peer_.members().members())
     if (id != peer_.self)
       followers_.try_emplace(id, fresh);
@@ -144,8 +176,7 @@ next_role leader::step_down_as_removed() {
   // The leader has accepted no command since that entry, but some may still be held.
   if (peer_.commit < log_.last_accepted())
     return {};
-  if (const auto next = successor(nobody); next != nobody)
-    peer_.disk.send(timeout_now{peer_.to(next)});
+  static_cast<void>(handover_.resign(handover_reason::removed));
   peer_.info("event=step_down reason=removed");
   return {next_role::follower};
 }
@@ -157,7 +188,7 @@ void leader::promote_learner() {
   const auto& learners = peer_.members().learners;
   const auto ready =
       std::ranges::find_if(learners, [&](auto id) { return !present.find(id)->stays_learner && is_caught_up(id); });
-  if (ready != learners.end() && !transfer_)
+  if (ready != learners.end() && !handover_.reason())
     static_cast<void>(change_members({change_request::kind::promote, *ready}));
 }
 

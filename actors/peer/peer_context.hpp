@@ -77,7 +77,6 @@ struct peer_context {
   bool are_commands_resent = false;                    ///< See `peer_core_parts`.
   std::function<bool()> is_service_busy = {};          ///< Likewise.
   std::shared_ptr<const finished_index> finished = {}; ///< Likewise.
-  bool is_hang_hidden = false; ///< The leader's applier is stuck, and no entry gets past the scripts that wait for it.
 
   /// Returns the time that an entry would get now, as far as this peer knows.
   /// After a restart of all nodes, log time is not set at first. This peer's wall clock stands in for it then.

@@ -77,7 +77,7 @@ peer_output peer_core::finish_step() {
   latencies_.note_log(raft_.is_leader(), state_.log.last_index(), state_.commit, peer_.now);
   const auto due = std::min({raft_.next_deadline(), requests_.deadline(), session_.deadline(), levels_.deadline(),
                              agenda_.deadline(), evaluations_.deadline(), snapshots_.deadline(),
-                             changes_.is_empty() && transfers_.empty() ? instant::max() : changes_due_});
+                             changes_.is_empty() ? instant::max() : changes_due_});
   if (due < timer_due_) {
     timer_due_ = due;
     const auto after = std::max(due - peer_.now, duration::zero());
@@ -117,7 +117,7 @@ void peer_core::handle(const deadline_due& timer) {
   requests_.tick();
   session_.tick();
   snapshots_.look();
-  if ((snapshots_.take_due_no_op() || applier_watch_.needs_no_op()) && raft_.is_leader() && !peer_.has_too_many_effects)
+  if (snapshots_.take_due_no_op() && raft_.is_leader() && !peer_.has_too_many_effects)
     run_raft(raft_event::propose{single_entry(entry_kind::no_op)});
   if (hashes_.is_postponed())
     propose_due_hash();
@@ -308,34 +308,17 @@ void peer_core::handle(change_asked&& asked) {
 void peer_core::ask_for_changes() {
   changes_due_ = peer_.now + state_.options.times.heartbeat / 4;
   pass_on(changes_.step(state_.leader, state_.history.committed(), raft_.is_stopped() ? instant::max() : peer_.now));
-  ask_for_transfers();
 }
 
+// A requested transfer may have to wait, as a change of members does. Any other one begins now, or not at all.
 void peer_core::handle(transfer_asked asked) {
-  const auto why = raft_.is_leader() ? raft_.leadership()->why_not_hand_over(asked.to) : "this node does not lead";
-  if (!why.empty())
-    return peer_.emit(change_ended{asked.asker, {{change_result::kind::not_done, why}}});
-  if (asked.is_stopping)
-    trials_end_at_ = std::min(trials_end_at_, peer_.now + state_.options.times.election_timeout_min / 2);
-  transfers_[asked.to].push_back(asked.asker);
-  ask_for_changes();
-}
-
-// Unlike a change of members, such a request ends with this node's leadership. Its asker then sees who leads next.
-void peer_core::ask_for_transfers() {
   using result = change_result::kind;
-  std::erase_if(transfers_, [this](const auto& each) {
-    const change_request request{
-        .what = change_request::kind::transfer, .id = each.first, .begun_with = state_.term().value()};
-    auto step = raft_.is_leader() ? *run_raft(request).change : change_step{change_step::kind::done};
-    if (step.what == change_step::kind::later && peer_.now >= trials_end_at_)
-      step = {change_step::kind::done, run_raft(hand_over{each.first}).why_not};
-    if (step.what == change_step::kind::later)
-      return false;
-    for (const auto asker : each.second)
-      peer_.emit(change_ended{asker, {{step.why.empty() ? result::done : result::not_done, step.why}}});
-    return true;
-  });
+  if (asked.request.reason == handover_reason::requested && raft_.is_leader() && asked.request.to != state_.self)
+    return handle(change_asked{
+        asked.asker,
+        {.what = change_request::kind::transfer, .id = asked.request.to, .begun_with = state_.term().value()}});
+  const auto why = run_raft(asked.request).why_not;
+  peer_.emit(change_ended{asked.asker, {{why.empty() ? result::done : result::not_done, why}}});
 }
 
 void peer_core::pass_on(const pending_changes::output& out) {
@@ -464,9 +447,12 @@ void peer_core::handle(const kill_evaluation& order) {
 void peer_core::watch_applier(duration late) {
   evaluations_.tick(late);
   if (evaluations_.is_stuck() && raft_.is_leader() && !raft_.is_handing_over())
-    run_raft(hand_over{nobody});
-  if (const auto due = applier_watch_.tick(evaluations_.is_running(), late))
-    run_raft(*due);
+    run_raft(hand_over{nobody, handover_reason::evaluation_stuck});
+  const auto better = applier_watch_.tick(evaluations_.is_running(), late);
+  if (better != nobody && run_raft(hand_over{nobody, handover_reason::apply_behind}).why_not.empty())
+    peer_.log(fact::weight::warn, "event=apply_behind follower=", better,
+              " ms=", applier_watch_.waited() / std::chrono::milliseconds{1}, " applied=", state_.applied,
+              " commit=", state_.commit);
 }
 
 // An early offer is never kept: it would pass later, and the log would then lose commands that the state lacks.
@@ -496,8 +482,8 @@ void peer_core::handle(const snapshot_written& report) {
 
 void peer_core::handle(const piece_read& read) {
   snapshots_.handle(read);
-  if (const auto successor = snapshots_.take_due_successor(read); successor != nobody)
-    run_raft(hand_over{successor});
+  if (snapshots_.needs_other_leader(read))
+    run_raft(hand_over{nobody, handover_reason::snapshot_damaged});
 }
 
 void peer_core::compact(snapshot_schedule::compaction plan) {

@@ -48,11 +48,10 @@ struct change_asked {
   change_request request;
 };
 
-/// Ends with `change_ended`, once the transfer has begun or is refused. `to` may be `nobody`.
+/// Ends with `change_ended`, once the transfer has begun or is refused.
 struct transfer_asked {
   std::uint64_t asker;
-  peer_id to;
-  bool is_stopping = false;
+  hand_over request;
 };
 
 /// Ends with `level_reply`.
@@ -185,7 +184,6 @@ private:
   void note_contact(peer_id follower);
   void compact(snapshot_schedule::compaction plan);
   void ask_for_changes();
-  void ask_for_transfers();
 
   raft raft_;
   const raft_state& state_ = raft_.state();
@@ -207,10 +205,8 @@ private:
   /// An asker's forwards have this number plus its count.
   std::uint64_t change_numbers_ = requests_.start_of(number_range::changes_of_members);
   instant changes_due_{};
-  instant trials_end_at_ = instant::max(); ///< From then on, a node that stops hands over without a trial.
-  std::map<peer_id, std::vector<std::uint64_t>> transfers_; ///< The askers that wait for each successor's trial.
-  std::optional<std::uint64_t> reported_version_;           ///< The version of the last configuration that was emitted.
-  std::uint64_t members_reported_ = 0;                      ///< How often that configuration was emitted.
+  std::optional<std::uint64_t> reported_version_; ///< The version of the last configuration that was emitted.
+  std::uint64_t members_reported_ = 0;            ///< How often that configuration was emitted.
 
   evaluation_report evaluation_;       ///< The newest report of this group.
   std::uint64_t evaluation_count_ = 0; ///< Counts those reports.

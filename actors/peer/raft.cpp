@@ -361,7 +361,8 @@ void raft::handle(const append_entries& request) {
   reply.last = peer_.log.last_index();
   reply.is_full = peer_.room.is_full;
   reply.times = peer_.times();
-  reply.applied = peer_.applied;
+  const bool reports_hang = peer_.is_applier_hung && !TROUPE_MUTANT(hung_follower_seems_able);
+  reply.applied = reports_hang ? log_index{} : peer_.applied;
   if (claim == leader_claim::outdated) {
     peer_.disk.send(reply); // The refusal names this peer's term, which makes the old leader step down.
     return;
@@ -483,11 +484,6 @@ void raft::handle(const raft_event::evaluated& event) {
     leading()->handle(event);
 }
 
-void raft::handle(raft_event::yield event) {
-  if (is_leader())
-    static_cast<void>(leading()->hand_over(nobody, event.applied));
-}
-
 void raft::handle(raft_event::restart_replicator event) {
   if (is_leader())
     leading()->restart_replicator(event.follower);
@@ -516,7 +512,7 @@ void raft::handle_always(const raft_event::read& event) {
 
 void raft::handle_always(const hand_over& request) {
   if (is_leader())
-    peer_.out.why_not = leading()->hand_over(request.to);
+    peer_.out.why_not = leading()->hand_over(request).why;
   else
     peer_.out.why_not = "this node does not lead";
 }

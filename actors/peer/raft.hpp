@@ -48,6 +48,8 @@ public:
   void set_levels(const level_state& levels) { peer_.levels = levels; }
   /// Notes that the state machine has applied the log up to `index`.
   void set_applied(log_index index, std::optional<std::int64_t> time_offset);
+  /// See `raft_state::is_applier_hung`.
+  void set_applier_hung(bool is_hung) { peer_.is_applier_hung = is_hung; }
   /// Notes that the applier has finished entries.
   void note_apply_progress(instant now) { peer_.applied_at = now; }
 
@@ -114,7 +116,6 @@ private:
   void handle(raft_event::committed event);
   void handle(raft_event::commit_whole_log);
   void handle(raft_event::time_out) { peer_.timer.hasten(peer_.now); }
-  void handle(raft_event::yield event);
   void handle(raft_event::compact event);
   void handle(raft_event::restart_replicator event);
 

@@ -58,10 +58,6 @@ struct committed {
 struct commit_whole_log {};
 /// The election timer is to fire now. Only the simulator sends it.
 struct time_out {};
-/// The leader's applier is far behind. The leader hands over to a voter that has applied the log up to `applied`.
-struct yield {
-  log_index applied;
-};
 /// Drops the log up to an index that the newest snapshot stands for, and older snapshots.
 struct compact {
   log_index up_to;
@@ -74,11 +70,23 @@ struct restart_replicator {
 
 } // namespace raft_event
 
+enum class handover_reason : std::uint8_t {
+  requested, ///< By an operator or a program.
+  // The leader could stay. These handovers share one backoff.
+  placement,        ///< A sharded cluster prefers another leader.
+  apply_behind,     ///< The leader's applier hangs, or is far behind a voter's.
+  snapshot_damaged, ///< A member needs a snapshot that the leader cannot read.
+  // The leader cannot stay, and so also takes a successor that is far behind.
+  stopping,
+  evaluation_stuck,
+  disk_full,
+  removed,
+};
+
 /// Requests a leadership transfer to `to`; with `nobody`, to any voter. The reply is empty, or says why not.
-/// A peer replies after the successor's trial (`apply_trials`). As an event of `raft`, it needs no trial.
 struct hand_over {
   peer_id to;
-  bool is_stopping = false; ///< Another node leads soon in any case. So the transfer waits only briefly for a trial.
+  handover_reason reason = handover_reason::requested;
 };
 
 /// A line for the log. Cores never log: they return facts.

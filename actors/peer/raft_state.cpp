@@ -57,9 +57,8 @@ void raft_state::confirm(std::uint64_t stamp) {
 // For example, the leader dies while node 1 is a minute behind. Node 1 would stand first. Now node 2 does, 20 ms later.
 bool raft_state::should_defer_election() const {
   const auto& times = options.times;
-  const bool is_far_behind =
-      backlog.waited(now) > times.election_timeout_min && !TROUPE_MUTANT(lagging_follower_runs_first);
-  const bool is_behind = group == group_id{} ? is_far_behind : applied < commit;
+  const bool lags = lag() > times.election_timeout_min && !TROUPE_MUTANT(lagging_follower_runs_first);
+  const bool is_behind = group == group_id{} ? lags : applied < commit;
   if (!is_behind || now >= timer.deadline() + times.election_timeout_max)
     return false;
   const bool is_only_voter = is_quorum(members(), [this](peer_id id) { return id == self; });

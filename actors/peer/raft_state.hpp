@@ -8,6 +8,7 @@
 #include "actors/peer/leader_watch.hpp"
 #include "actors/peer/log.hpp"
 #include "actors/peer/policies/apply_backlog.hpp"
+#include "actors/peer/policies/handover_backoff.hpp"
 #include "actors/peer/policies/log_clock.hpp"
 #include "actors/peer/raft_events.hpp"
 #include "actors/peer/read_lease.hpp"
@@ -63,6 +64,8 @@ struct raft_state {
       promised_until = {};
     return std::max(promised_until, deferred_until);
   }
+  /// Returns how long committed entries have waited for this peer's applier. The lag of one that hangs is endless.
+  [[nodiscard]] duration lag() const { return is_applier_hung ? duration::max() : backlog.waited(now); }
   /// Returns whether a due election should wait, because this replica could not serve at once.
   [[nodiscard]] bool should_defer_election() const;
   void defer_election() { deferred_until = now + leader_watch::pace; }
@@ -127,6 +130,9 @@ struct raft_state {
   log_index applied;    ///< lastApplied, as the applier has last reported it.
   instant applied_at{}; ///< When the applier last finished entries, even a part of a portion.
   apply_backlog backlog;
+  /// The applier has work, and has finished nothing for long. A follower then reports the applied index 0.
+  bool is_applier_hung = false;
+  handover_backoff handovers; ///< It outlasts terms, because queries or a snapshot can slow each new leader.
   /// The members whose rollback this peer has noticed as leader, and when. See `leader::note_rollback`.
   std::map<peer_id, instant> rolled_back;
   instant deferred_until = instant::min(); ///< See `should_defer_election`.

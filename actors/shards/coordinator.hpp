@@ -116,7 +116,7 @@ public:
     std::vector<group_id> whole_logs; ///< See `repair_driver::output`,
     std::optional<peer_id> removal;   ///< also for this.
     std::vector<status_exchange::frame> frames;
-    std::vector<std::pair<group_id, peer_id>> hand_overs; ///< Group 0 too. To `nobody`: to any voter.
+    std::vector<std::pair<group_id, hand_over>> hand_overs; ///< Group 0 too.
     std::vector<std::pair<std::uint64_t, shard_result>> results;
     std::vector<std::string> log;
     shard_news news;

@@ -139,7 +139,7 @@ std::optional<peer_state> measure(const caf::scoped_actor& self, const auto& nod
 void hand_over_leadership(caf::actor_system& system, const peer_actor& peer, duration patience, handover_wait& wait) {
   caf::scoped_actor self{system};
   bool is_leaving = false;
-  self->request(peer, farewell + patience, hand_over{nobody, true})
+  self->request(peer, farewell + patience, hand_over{nobody, handover_reason::stopping})
       .receive([&](const std::string& why_not) { is_leaving = why_not.empty(); }, [](const caf::error&) {});
   for (const auto until = std::chrono::steady_clock::now() + patience;
        is_leaving && std::chrono::steady_clock::now() < until + wait.extra();) {

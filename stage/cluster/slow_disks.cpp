@@ -119,7 +119,8 @@ private:
   [[nodiscard]] bool hands_over_as_at_sigterm() {
     const auto times = world_.knobs().options_of(leader_).times;
     const auto heir = chance_.chance(50) ? any_follower() : nobody;
-    const auto why_not = runtime_.post<std::string>(world_.node(leader_).peer(), hand_over{heir, true});
+    const auto why_not =
+        runtime_.post<std::string>(world_.node(leader_).peer(), hand_over{heir, handover_reason::stopping});
     runtime_.settle();
     for (int turn = 0; turn < 3 * longest_write && !*why_not; ++turn)
       ask_once();

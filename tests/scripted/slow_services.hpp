@@ -149,7 +149,7 @@ private:
     for (int i = 0; i < servers(); ++i)
       if (i != stopping)
         hang(i);
-    const auto reply = runtime_.post<std::string>(node(stopping).peer(), hand_over{nobody, true});
+    const auto reply = runtime_.post<std::string>(node(stopping).peer(), hand_over{nobody, handover_reason::stopping});
     sleep(timeout);
     expect(*reply == "" && leader() != stopping, "a leader that stops does not hand over to a voter that lags");
     release_all();

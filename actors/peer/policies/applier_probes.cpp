@@ -41,6 +41,7 @@ void applier_probes::look() {
 
 void applier_probes::send() {
   sent_at_ = peer_.now;
+  commit_ = peer_.state.commit;
   has_work_ = false;
   bytes_ahead_ = std::exchange(bytes_behind_, 0);
   peer_.emit(applier_probe{});

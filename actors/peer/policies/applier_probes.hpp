@@ -1,5 +1,5 @@
 /// \file
-/// Finds out whether an applier has finished the work that it does not report. See docs/decisions/0047-slow-parts.md.
+/// Finds out whether an applier has finished the work that it does not report.
 #pragma once
 
 #include "actors/peer/peer_context.hpp"
@@ -22,12 +22,15 @@ public:
 
   /// Returns how long the open probe has waited; zero without one.
   [[nodiscard]] duration waited() const { return peer_.now - sent_at_.value_or(peer_.now); }
+  /// Returns the last entry that the applier may have to finish before the open probe. Without one, that is any entry.
+  [[nodiscard]] log_index last_entry_ahead() const { return sent_at_ ? commit_ : peer_.state.commit; }
 
 private:
   void send();
 
   peer_context& peer_;
   std::optional<instant> sent_at_;
+  log_index commit_; ///< The commit index at that time.
   instant looks_at_{};
   bool has_work_ = false;        ///< The applier has got more than entries since the last probe.
   std::size_t bytes_ahead_ = 0;  ///< Of the reads before the open probe.

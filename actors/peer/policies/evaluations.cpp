@@ -7,9 +7,8 @@
 namespace troupe {
 
 // A handover waits for the held blocks. So a leader that yields because of its applier refuses their requests.
-// So does one whose followers need an entry to get ahead.
 bool evaluations::skips_applier() const {
-  return is_withdrawn_ || peer_.is_hang_hidden || (peer_.core.is_leader() && peer_.core.leadership()->is_yielding());
+  return is_withdrawn_ || (peer_.core.is_leader() && peer_.core.leadership()->is_yielding());
 }
 
 std::optional<evaluation_report> evaluations::take_report() {

@@ -1,11 +1,12 @@
 /// \file
-/// Limits how often a leader hands over by itself.
+/// What a peer remembers of its handovers, beyond its term as leader.
 #pragma once
 
 #include "troupe/types.hpp"
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 
 namespace troupe {
 
@@ -20,14 +21,23 @@ public:
   [[nodiscard]] bool try_begin(instant now) {
     if (now < allowed_at_)
       return false;
-    wait_ = now < allowed_at_ + longest_wait ? std::min(2 * wait_, longest_wait) : first_wait;
+    const bool is_repeated = now < allowed_at_ + longest_wait;
+    if (!is_repeated)
+      forget_asked();
+    wait_ = is_repeated ? std::min(2 * wait_, longest_wait) : first_wait;
     allowed_at_ = now + wait_;
     return true;
   }
 
+  /// Successors take turns while handovers repeat. For example, the last one's snapshot may be damaged, too.
+  void note_asked(peer_id id) { ++asked_[id]; }
+  [[nodiscard]] int times_asked(peer_id id) const { return asked_.contains(id) ? asked_.at(id) : 0; }
+  void forget_asked() { asked_.clear(); }
+
 private:
   duration wait_{};
   instant allowed_at_ = instant::min();
+  std::map<peer_id, int> asked_;
 };
 
 } // namespace troupe

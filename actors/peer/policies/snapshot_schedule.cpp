@@ -290,22 +290,8 @@ void snapshot_schedule::handle(const piece_read& read) {
     peer_.emit(to_replicator{request.follower, piece_fetched{request.index, request.offset, read.bytes}});
 }
 
-// A voter that needs the snapshot itself cannot take over. If no other can, a handover would only pause the commands.
-peer_id snapshot_schedule::take_due_successor(const piece_read& read) {
-  const auto& request = read.for_whom;
-  if (read.trouble.empty() || !is_damaged(request.index) || is_busy_ || !peer_.core.is_current(request)
-      || peer_.core.is_handing_over())
-    return nobody;
-  const auto& leading = *peer_.core.leadership();
-  std::vector<peer_id> able;
-  for (const auto& [id, one] : leading.followers())
-    if (one.match >= request.index && leading.could_lead(id))
-      able.push_back(id);
-  if (const auto lags = [&](peer_id id) { return leading.lags_in_apply(id); }; !std::ranges::all_of(able, lags))
-    std::erase_if(able, lags);
-  if (able.empty() || !handovers_.try_begin(peer_.now))
-    return nobody;
-  return able[handover_count_++ % able.size()];
+bool snapshot_schedule::needs_other_leader(const piece_read& read) const {
+  return !read.trouble.empty() && is_damaged(read.for_whom.index) && !is_busy_ && peer_.core.is_current(read.for_whom);
 }
 
 void snapshot_schedule::handle(const snapshot_reply& reply) {

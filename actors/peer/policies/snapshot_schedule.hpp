@@ -3,7 +3,6 @@
 #pragma once
 
 #include "actors/peer/peer_context.hpp"
-#include "actors/peer/policies/handover_backoff.hpp"
 #include "actors/peer/snapshot_policy.hpp"
 #include "actors/support/log_throttle.hpp"
 
@@ -56,9 +55,8 @@ public:
 
   /// Returns whether the newest snapshot has that index, and could not be read. Another one of that index replaces it.
   [[nodiscard]] bool is_damaged(log_index index) const { return damaged_ == index && index == newest().at.index; }
-  /// Returns the voter to which this leader hands over now, or `nobody`. Call it after handling `read`.
-  /// A handover is due if a member needs a damaged snapshot, and no new one is being written.
-  [[nodiscard]] peer_id take_due_successor(const piece_read& read);
+  /// Returns whether a member needs a damaged snapshot, and no new one is being written. Call it after handling `read`.
+  [[nodiscard]] bool needs_other_leader(const piece_read& read) const;
 
 private:
   /// Why the last snapshot was not written, and the pause after it.
@@ -114,8 +112,6 @@ private:
   failure failure_;
   std::map<peer_id, sending> sending_;
   std::optional<log_index> damaged_;
-  handover_backoff handovers_;
-  std::size_t handover_count_ = 0; ///< Successors take turns, because their snapshots may be damaged, too.
   log_throttle warnings_;
 };
 

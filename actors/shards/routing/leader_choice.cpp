@@ -38,8 +38,8 @@ void leader_choice::handle(const described& event, const facts& known) {
   const auto group = known.map.groups.find(event.group);
   if (own.leads) {
     const auto next = own.ready.is_replaying() ? ready_successor(event.group, known) : nobody;
-    if (next != nobody && own.handovers.try_begin(now_))
-      out_.hand_overs.emplace_back(event.group, next);
+    if (next != nobody)
+      out_.hand_overs.emplace_back(event.group, hand_over{next, handover_reason::placement});
   } else if (group != known.map.groups.end() && group->second.members.front().id == self_ && !is_leaving_
              && own.ready.should_lead() && now_ >= own.yields_until) {
     wanted_.insert(event.group);
@@ -48,9 +48,8 @@ void leader_choice::handle(const described& event, const facts& known) {
 }
 
 void leader_choice::handle(asked request, const facts&) {
-  if (const auto own = replicas_.find(request.group);
-      own != replicas_.end() && own->second.leads && own->second.handovers.try_begin(now_))
-    out_.hand_overs.emplace_back(request.group, request.by);
+  if (const auto own = replicas_.find(request.group); own != replicas_.end() && own->second.leads)
+    out_.hand_overs.emplace_back(request.group, hand_over{request.by, handover_reason::placement});
 }
 
 // Raft's messages are not relayed. So a node that is cut off from group 0's leader would lack users, scripts and map.
@@ -60,15 +59,15 @@ void leader_choice::handle(round, const facts& known) {
     return;
   for (const auto node : better)
     if (const auto* report = known.picture.report_of(node);
-        report != nullptr && !report->is_behind && known.roster.ids().is_voter(node) && root_handovers_.try_begin(now_))
-      out_.hand_overs.emplace_back(no_group, node);
+        report != nullptr && !report->is_behind && known.roster.ids().is_voter(node))
+      out_.hand_overs.emplace_back(no_group, hand_over{node, handover_reason::placement});
 }
 
 void leader_choice::handle(const transfer_order& order, const facts& known) {
   constexpr auto choice_holds_for = std::chrono::minutes{10};
   const bool is_from_self = order.from == self_;
   if (order.group == no_group && is_from_self && leads_root_)
-    out_.hand_overs.emplace_back(no_group, nobody);
+    out_.hand_overs.emplace_back(no_group, hand_over{nobody});
   for (auto& [group, own] : replicas_) {
     if (order.group == no_group ? !is_from_self : order.group != group)
       continue;
@@ -78,7 +77,7 @@ void leader_choice::handle(const transfer_order& order, const facts& known) {
     }
     const auto next = order.to != nobody ? order.to : ready_successor(group, known);
     if (is_from_self && own.leads && next != nobody)
-      out_.hand_overs.emplace_back(group, next);
+      out_.hand_overs.emplace_back(group, hand_over{next});
   }
 }
 
@@ -87,7 +86,7 @@ void leader_choice::handle(leave, const facts& known) {
   wanted_.clear();
   for (const auto& [group, own] : replicas_)
     if (own.leads)
-      out_.hand_overs.emplace_back(group, ready_successor(group, known));
+      out_.hand_overs.emplace_back(group, hand_over{ready_successor(group, known), handover_reason::stopping});
 }
 
 } // namespace troupe::sharding

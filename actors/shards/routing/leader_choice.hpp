@@ -2,7 +2,7 @@
 /// Decides who leads: preferred leaders, handovers, and an operator's transfers.
 #pragma once
 
-#include "actors/peer/policies/handover_backoff.hpp"
+#include "actors/peer/raft_events.hpp"
 #include "actors/shards/group/leadership.hpp"
 #include "actors/shards/routing/cluster_picture.hpp"
 #include "actors/shards/routing/relay_routes.hpp"
@@ -19,7 +19,7 @@ public:
     const relay_routes& relays;
   };
   struct output {
-    std::vector<std::pair<group_id, peer_id>> hand_overs; ///< Group 0 too. To `nobody`: to any voter.
+    std::vector<std::pair<group_id, hand_over>> hand_overs; ///< Group 0 too. The peer spaces those for `placement`.
     bool needs_report = false;
   };
 
@@ -60,7 +60,6 @@ private:
   struct replica {
     bool leads = false;
     readiness ready;
-    handover_backoff handovers;
     instant yields_until{}; ///< An operator has chosen another leader, so it does not ask to lead until then.
   };
 
@@ -75,7 +74,6 @@ private:
   timing times_;
   std::map<group_id, replica> replicas_; ///< Of data groups.
   std::set<group_id> wanted_;            ///< The groups that this node asks for in its next report.
-  handover_backoff root_handovers_;
   bool leads_root_ = false;
   bool had_better_root_ = false; ///< In the last round, another node was better connected.
   bool is_leaving_ = false;

@@ -15,11 +15,12 @@ struct reported_replica {
   std::uint64_t node;
   std::uint64_t last;
   std::uint64_t applied;
+  std::uint64_t durable; ///< A follower applies committed entries without waiting for its own disk.
 };
 
 reported_replica replica_in(std::uint64_t node, const nlohmann::json& figures) {
-  return {node, figures.at("last").get<std::uint64_t>(),
-          figures.value("reported_applied", figures.at("applied").get<std::uint64_t>())};
+  const auto applied = figures.value("reported_applied", figures.at("applied").get<std::uint64_t>());
+  return {node, figures.at("last").get<std::uint64_t>(), applied, figures.value("durable", applied)};
 }
 
 bool has_reported_within(const nlohmann::json& member, duration span) {
@@ -74,6 +75,9 @@ std::string applied_watch::step(const node_status& status, duration waited) try 
     const auto highest = std::ranges::max(replicas, {}, &reported_replica::last).last;
     auto& goal = goals_.try_emplace(group, highest).first->second;
     goal = std::min(goal, highest);
+    if (const auto slowest = std::ranges::min(replicas, {}, &reported_replica::durable); slowest.durable < goal)
+      missing = "node " + std::to_string(slowest.node) + " has stored " + std::to_string(slowest.durable) + " of "
+          + std::to_string(goal) + " entries";
     if (const auto slowest = std::ranges::min(replicas, {}, &reported_replica::applied); slowest.applied < goal)
       missing = "node " + std::to_string(slowest.node) + " has applied " + std::to_string(slowest.applied) + " of "
           + std::to_string(goal) + " entries" + (group == 0 ? "" : " of group " + std::to_string(group));

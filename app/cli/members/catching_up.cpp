@@ -44,7 +44,9 @@ exit_code wait_for_members(const status_settings& settings) {
     // TROUPE WAIT checks links, disks and logs, and makes all members report.
     auto result = client.call_any({"TROUPE", "WAIT"}, until);
     const auto waited = now() - began;
-    if (result.replies.front().is_ok())
+    // Each call asks for newer entries, which a slow disk never has. The goal of `watch` stays where it is.
+    if (const auto& reply = result.replies.front();
+        reply.is_ok() || reply.text.find(phrases::lacks_entries) != std::string::npos)
       result = client.call_any({"TROUPE", "STATUS"}, until);
     const auto& answer = result.replies.front();
     if (const auto status = read_status(answer.text)) {
