@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/peer/policies/member_lag.hpp"
+#include "actors/peer/policies/time_keeper.hpp"
 #include "actors/peer/raft_state.hpp"
 
 #include <map>

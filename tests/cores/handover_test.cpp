@@ -29,8 +29,8 @@ SCENARIO("a leader finishes what it took before it hands over, and takes nothing
   lone_peer peer;
   peer.becomes_leader();
   peer.disk_catches_up();
-  peer.hears_of_follower(2, 1);
-  peer.hears_of_follower(3, 1);
+  peer.receives_reply(2, 1);
+  peer.receives_reply(3, 1);
   REQUIRE(peer.proposes("x").first);
   CHECK(hands_over(peer).empty()); // Nobody is asked yet.
   CHECK(peer.core().is_handing_over());
@@ -38,7 +38,7 @@ SCENARIO("a leader finishes what it took before it hands over, and takes nothing
   CHECK(peer.begins_read(1) == refusal::no_leader);
   peer.disk_catches_up();
   peer.forgets_what_it_said();
-  peer.hears_of_follower(3, 2);
+  peer.receives_reply(3, 2);
   CHECK(peer.says<timeout_now>().about.to == peer_id{3}); // Node 2 does not have all yet.
   WHEN("that one is elected") {
     peer.hears(asks_for_vote(3, peer.term() + 1, {term_number{peer.term()}, log_index{2}}));
@@ -50,17 +50,17 @@ SCENARIO("a leader finishes what it took before it hands over, and takes nothing
     CHECK(peer.leadership_ended);
   }
   WHEN("it does not run") {
-    peer.hears_of_follower(2, 2);
+    peer.receives_reply(2, 2);
     CHECK(peer.is_silent()); // It has time.
     for (int i = 0; i < 11; ++i) {
-      peer.hears_of_follower(2, 2);
-      peer.hears_of_follower(3, 2);
+      peer.receives_reply(2, 2);
+      peer.receives_reply(3, 2);
       peer.wait(100ms);
     }
     CHECK(peer.says<timeout_now>().about.to == peer_id{2}); // Another is asked.
     for (int i = 0; i < 35; ++i) {
-      peer.hears_of_follower(2, 2);
-      peer.hears_of_follower(3, 2);
+      peer.receives_reply(2, 2);
+      peer.receives_reply(3, 2);
       peer.wait(100ms);
     }
     CHECK(peer.core().is_leader());
@@ -73,18 +73,19 @@ SCENARIO("a leader does not wait long for a follower that lacks much, however of
   lone_peer peer;
   peer.becomes_leader();
   peer.disk_catches_up();
-  peer.hears_of_follower(2, 1);
+  peer.receives_reply(2, 1);
+  peer.receives_reply(3, 1);
   REQUIRE(peer.proposes("x").first);
   peer.disk_catches_up();
-  peer.hears_of_follower(2, 2);
+  peer.receives_reply(2, 2);
   int served = 0;
   for (int i = 0; i < 50; ++i) {
     const auto was_leaving = peer.core().is_handing_over();
     if (was_leaving || i == 0)
       CHECK(hands_over(peer, 3).empty());
     peer.wait(100ms);
-    peer.hears_of_follower(2, 2);
-    peer.hears_of_follower(3, 1);
+    peer.receives_reply(2, 2);
+    peer.receives_reply(3, 1);
     served += peer.core().is_handing_over() ? 0 : 1;
   }
   CHECK(served >= 39); // All but the first second.
@@ -102,8 +103,10 @@ SCENARIO("a leader says why it does not hand over") {
   peer.disk_catches_up();
   CHECK_NE(hands_over(peer, 1).find("already"), std::string::npos);
   CHECK_NE(hands_over(peer, 4).find("no voting member"), std::string::npos);
-  peer.hears_of_follower(2, 1);
-  CHECK(hands_over(peer, 3).empty()); // It was there when this one was elected, and is waited for.
+  peer.receives_reply(2, 1);
+  CHECK_FALSE(hands_over(peer, 3).empty()); // It has not replied yet.
+  peer.receives_reply(3, 0);
+  CHECK(hands_over(peer, 3).empty()); // It is waited for.
   CHECK(hands_over(peer, 2) == "asked 2");
 }
 

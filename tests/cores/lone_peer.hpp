@@ -118,6 +118,14 @@ public:
     hears(follower_heard{peer_id{id}, state().term(), 1, log_index{match}, read_round, now_});
   }
 
+  /// Unlike `hears_of_follower`, this is the reply to a known request. Only that shows a follower fit to lead.
+  void receives_reply(std::uint64_t id, std::uint64_t match, std::optional<log_index> applied = {}) {
+    follower_heard report{peer_id{id}, state().term(), follower(id).incarnation, log_index{match}, 0, now_};
+    report.times.emplace();
+    report.applied = applied;
+    hears(report);
+  }
+
   /// What it has of a snapshot is stored; the whole is durable, if it asked for that.
   void stores_pieces() {
     for (const auto& piece : std::exchange(pieces, {})) {

@@ -365,11 +365,11 @@ TEST_CASE_FIXTURE(led_group, "A transfer to a follower whose applier hangs is re
 }
 
 /// Each member stores all entries. It applies the committed ones, unless it is `hung`.
-struct tried_group : led_group {
+struct applying_group : led_group {
   std::set<std::uint64_t> hung;
   std::map<std::uint64_t, std::uint64_t> applied;
 
-  tried_group() {
+  applying_group() {
     for (const std::uint64_t id : {2, 3}) {
       append_reply reply;
       reply.about = {{}, peer_id{id}, peer_id{1}, peer.state().term()};
@@ -392,6 +392,12 @@ struct tried_group : led_group {
     }
   }
 
+  /// Such a follower reports index 0, as one does that has restarted.
+  void hangs_while_idle(std::uint64_t id) {
+    hung.insert(id);
+    applied[id] = 0;
+  }
+
   /// Repeats the request, as a node does, for `span` at most. Returns the first answer that is not `later`.
   change_step requests(change_request::kind what, std::uint64_t id, duration span = 5s) {
     const change_request request{.what = what, .id = peer_id{id}, .begun_with = peer.term()};
@@ -407,38 +413,106 @@ struct tried_group : led_group {
   }
 };
 
-TEST_CASE_FIXTURE(tried_group, "A transfer waits for the one under way, and then has a trial of its own") {
+TEST_CASE("A follower whose applier hangs reports that it has applied nothing") {
+  lone_peer peer;
+  peer.hears(sends_entries(2, 1, at(0, 0), {batch(1, 1, {"a"})}, 1));
+  peer.disk_catches_up();
+  peer.core().set_applied(log_index{1}, std::nullopt);
+  for (const bool is_hung : {true, false}) {
+    peer.forgets_what_it_said();
+    peer.core().set_applier_hung(is_hung);
+    peer.hears(sends_entries(2, 1, at(1, 1), {}, 1));
+    CHECK(peer.says<append_reply>().applied == log_index{is_hung ? 0U : 1U});
+  }
+}
+
+TEST_CASE("What the leader has applied is overdue for a member that is new, or whose index falls") {
+  const instant began{1h};
+  member_lag lag{{}, began};
+  CHECK(lag.at(began) == member_lag::endless);
+  lag.note_reply(log_index{890}, log_index{900}, began);
+  CHECK(lag.at(began) == member_lag::endless);
+  lag.note_reply(log_index{900}, log_index{950}, began);
+  CHECK(lag.at(began) == 0s);
+  lag.note_reply(log_index{0}, log_index{960}, began + 1min);
+  lag.note_reply(log_index{959}, log_index{990}, began + 62s);
+  CHECK(lag.at(began + 62s) == member_lag::endless);
+  CHECK(lag.is_newly_overdue(began + 64s, 5s));
+  CHECK_FALSE(lag.is_newly_overdue(began + 65s, 5s));
+  lag.note_reply(log_index{960}, log_index{990}, began + 66s);
+  CHECK(lag.at(began + 66s) == 0s);
+}
+
+TEST_CASE_FIXTURE(applying_group, "A transfer waits for the one under way, and then judges its own successor") {
   runs_for(100ms);
   REQUIRE(requests(change_request::kind::transfer, 2).what == change_step::kind::done);
   runs_for(200ms);
   REQUIRE(has_asked_to_lead(2)); // It never stands.
-  hung = {3};
-  CHECK(requests(change_request::kind::transfer, 3, 10s).why.ends_with("its state machine hangs, or is far behind"));
+  hangs_while_idle(3);
+  const auto step = requests(change_request::kind::transfer, 3, 10s);
+  CHECK(step.what == change_step::kind::refused);
+  CHECK(step.why.ends_with("its state machine hangs, or is far behind"));
   CHECK_FALSE(has_asked_to_lead(3));
 }
 
-TEST_CASE_FIXTURE(tried_group, "A removal does not rely on the trial of another request") {
+TEST_CASE_FIXTURE(applying_group, "A transfer waits for a successor that replays its log, and the leader serves on") {
   runs_for(100ms);
-  REQUIRE(requests(change_request::kind::remove, 3).members.version == 1); // That entry only names the founders.
-  runs_for(200ms);
-  hung = {2, 3};
-  CHECK(requests(change_request::kind::remove, 1).why.starts_with("no voter but node 1 could serve now"));
-  CHECK(peer.state().history.newest().version == 1);
+  hangs_while_idle(2);
+  runs_for(100ms);
+  CHECK(requests(change_request::kind::transfer, 2, 3s).what == change_step::kind::later);
+  CHECK(peer.proposes("x").first);
+  hung = {};
+  CHECK(requests(change_request::kind::transfer, 2).what == change_step::kind::done);
 }
 
-TEST_CASE_FIXTURE(tried_group, "A removal's trial holds for the entry of the founders and for the next") {
+TEST_CASE_FIXTURE(applying_group, "Members that are equally far behind keep no transfer and no removal waiting") {
   runs_for(100ms);
-  SUBCASE("a remaining voter has passed it") {}
-  SUBCASE("the leaving voter has failed it") {
-    hung = {1, 2, 3};
+  hung = {1, 2, 3};
+  REQUIRE(peer.proposes("takes long").first);
+  runs_for(20s);
+  const auto last = peer.last();
+  SUBCASE("a transfer") {
+    CHECK(requests(change_request::kind::transfer, 2, 0s).what == change_step::kind::done);
+    CHECK(peer.last() == last);
   }
-  REQUIRE(requests(change_request::kind::remove, 3).members.version == 1);
-  const auto founders_entry = peer.last();
-  CHECK(requests(change_request::kind::remove, 3, 200ms).members.version == 2);
-  CHECK(peer.last() == founders_entry + 1);
+  SUBCASE("a removal") {
+    CHECK(requests(change_request::kind::remove, 3, 0s).what == change_step::kind::next);
+  }
 }
 
-TEST_CASE_FIXTURE(tried_group, "A leader with a full disk waits for a successor that does not lag") {
+TEST_CASE_FIXTURE(applying_group, "A removal waits while only the leaving voter can serve") {
+  runs_for(100ms);
+  hangs_while_idle(2);
+  hangs_while_idle(3);
+  runs_for(100ms);
+  CHECK(requests(change_request::kind::remove, 1).why.starts_with("no voter but node 1 could serve now"));
+  SUBCASE("another one wakes") {
+    hung = {2};
+  }
+  SUBCASE("the leaving one hangs, too") {
+    peer.core().set_applier_hung(true);
+  }
+  CHECK(requests(change_request::kind::remove, 1).what == change_step::kind::next);
+}
+
+TEST_CASE_FIXTURE(applying_group, "A wait for members asks only for its own index") {
+  REQUIRE(peer.proposes("x").first);
+  runs_for(100ms);
+  for (int i = 0; i < 30; ++i) {
+    REQUIRE(peer.proposes("y").first);
+    peer.disk_catches_up();
+    peer.wait(100ms);
+    replies(2, peer.last());
+    replies(3, 2); // Its disk is slow.
+  }
+  const auto waits_for = [this](std::uint64_t index) {
+    return peer.hears(change_request{.what = change_request::kind::catch_up, .index = log_index{index}}).change.value();
+  };
+  CHECK(waits_for(2).what == change_step::kind::done);
+  CHECK(waits_for(3).why == "node 3 lacks recent entries: it has 2 of 32 entries");
+}
+
+TEST_CASE_FIXTURE(applying_group, "A leader with a full disk waits for a successor that does not lag") {
   runs_for(100ms);
   hung = {2};
   SUBCASE("there is one") {}

@@ -244,6 +244,8 @@ TEST_CASE("A wait ends when all have applied what any log held, by reports from 
   applied_watch watch;
   const auto missing = [&] { return watch.step(three.status_at(2), three.now - began); };
   three.at(1).last = three.at(1).commit = three.at(1).applied = log_index{120};
+  for (auto& [id, node] : three.nodes)
+    node.peer.durable = log_index{120};
   three.at(3).applied = log_index{5}; // It has restarted, and its last report says 100.
   CHECK(missing() == "node 1 has sent no new report to node 2");
   three.run(2s);
@@ -254,6 +256,14 @@ TEST_CASE("A wait ends when all have applied what any log held, by reports from 
     three.run(1s);
     CHECK(missing() == "node 2 has applied 100 of 120 entries");
     three.at(2).applied = log_index{120};
+  }
+  SUBCASE("a disk is behind its applier") {
+    three.at(2).applied = log_index{120};
+    three.at(3).durable = log_index{110};
+    three.run(1s);
+    CHECK(missing() == "node 3 has stored 110 of 120 entries");
+    three.at(3).durable = log_index{120};
+    three.run(1s);
   }
   SUBCASE("a new leader cuts the log") {
     for (auto& [id, node] : three.nodes)

@@ -19,12 +19,13 @@ struct watched_leader {
     return [count](std::uint64_t commit) { return commit - std::min(count, commit); };
   }
 
-  watched_leader() { leader.becomes_leader(); }
+  explicit watched_leader(peer_options options = {}) : leader{1, 3, {}, std::move(options)} { leader.becomes_leader(); }
 
   /// Returns when the first handover began; nothing if none did within `span`.
   std::optional<duration> run(duration span) {
     for (const auto began = leader.now(); leader.now() - began < span;) {
-      leader.proposes("x");
+      if (!is_idle)
+        leader.proposes("x");
       leader.disk_catches_up();
       for (const std::uint64_t id : {2, 3}) {
         follower_heard report{peer_id{id}, leader.state().term(), 1, log_index{leader.last()}, 0, leader.now()};
@@ -36,18 +37,27 @@ struct watched_leader {
       leader.core().set_applied(log_index{appliers.at(1)(leader.commit()).value()}, std::nullopt);
       leader.wait(100ms);
       context.now = leader.now();
-      if (const auto due = watch.tick(is_evaluating, {})) {
-        leader.forgets_what_it_said();
-        leader.hears(*due);
+      if (answers_queries)
+        watch.handle({});
+      leader.forgets_what_it_said();
+      if (watch.tick(is_evaluating, {}) != nobody
+          && leader.hears(hand_over{nobody, handover_reason::apply_behind}).why_not.empty())
         return leader.now() - began;
-      }
     }
     return std::nullopt;
   }
 
+  /// The applier gets a query, and so a probe, which it never answers.
+  void hang_in_query() {
+    run(1s);
+    is_idle = true;
+    context.emit(answer_queries{});
+    watch.admit_requests();
+  }
+
   [[nodiscard]] auto warnings() const {
     return std::ranges::count_if(context.out.actions, [](const peer_action& each) {
-      return std::get<fact>(each).what.starts_with("event=apply_stalled");
+      return std::holds_alternative<fact>(each) && std::get<fact>(each).what.starts_with("event=apply_stalled");
     });
   }
 
@@ -56,6 +66,8 @@ struct watched_leader {
   applier_watch watch{context};
   std::map<std::uint64_t, applier> appliers{{1, lags_by(0)}, {2, lags_by(0)}, {3, lags_by(0)}};
   bool is_evaluating = false;
+  bool is_idle = false;
+  bool answers_queries = false;
 };
 
 } // namespace
@@ -123,59 +135,46 @@ TEST_CASE_FIXTURE(watched_leader, "A peer warns once a minute of an applier with
   }
 }
 
-TEST_CASE("A leader whose query hangs appends one no-op, if that can lead to a handover") {
-  peer_options options;
-  std::uint64_t size = 3;
-  bool has_script = false;
-  bool progresses = false;
-  std::uint64_t no_ops = 0;
-  SUBCASE("as usual") {
-    no_ops = 1;
+TEST_CASE_FIXTURE(watched_leader, "A leader whose query hangs hands over, and writes no entry for that") {
+  hang_in_query();
+  const auto last = leader.last();
+  SUBCASE("to a voter that works") {
+    appliers[2] = hangs_at(0); // That is how a follower reports its own hang.
+    const auto after = run(1min).value();
+    CHECK(after >= 5s);
+    CHECK(after <= 6s);
+    CHECK(leader.says<timeout_now>().about.to == peer_id{3});
+  }
+  SUBCASE("not if all others hang, too") {
+    appliers[2] = appliers[3] = hangs_at(0);
+    CHECK_FALSE(run(1min));
+    CHECK(warnings() == 1);
   }
   SUBCASE("not while a long queue of queries moves") {
-    progresses = true;
+    answers_queries = true;
+    CHECK_FALSE(run(1min));
+    CHECK(warnings() == 0);
   }
-  SUBCASE("not if its indices are the course's") {
-    options.term_start_no_op = false;
+  CHECK(leader.last() == last);
+}
+
+TEST_CASE_FIXTURE(watched_leader, "Entries that need no service hide no hang of that service") {
+  hang_in_query();
+  REQUIRE_FALSE(run(1s));
+  is_idle = false;
+  CHECK(run(1min).value() <= 5s);
+}
+
+TEST_CASE("A program's client deadline sets what a hang is, up to a minute") {
+  for (const auto& [deadline, limit] : {std::pair<duration, duration>{1s, 5s}, {20s, 20s}, {1h, 60s}}) {
+    peer_options options;
+    options.client_deadline = deadline;
+    watched_leader group{options};
+    group.hang_in_query();
+    const auto late_by = group.run(2min).value() - limit;
+    CHECK(late_by >= 0s);
+    CHECK(late_by <= 1s);
   }
-  SUBCASE("not if it is alone") {
-    size = 1;
-  }
-  SUBCASE("not behind a script, which must give way instead") {
-    has_script = true;
-  }
-  lone_peer leader{1, size, {}, options};
-  if (size == 1) {
-    leader.wait(1s);
-    leader.disk_catches_up();
-  } else {
-    leader.becomes_leader();
-  }
-  REQUIRE(leader.core().is_leader());
-  const auto last = leader.last();
-  peer_context context{leader.core(), leader.state(), leader.now()};
-  applier_watch watch{context};
-  context.emit(answer_queries{});
-  watch.admit_requests();
-  for (int i = 0; i < 70; ++i) {
-    leader.disk_catches_up();
-    if (size > 1)
-      leader.hears_of_follower(2, leader.last());
-    leader.core().set_applied(log_index{last}, std::nullopt);
-    if (has_script && i == 0)
-      leader.hears(raft_event::propose{single_entry(entry_kind::command, "script"), true});
-    leader.wait(100ms);
-    context.now = leader.now();
-    if (progresses)
-      watch.handle({});
-    static_cast<void>(watch.tick(false, {}));
-    if (watch.needs_no_op())
-      leader.hears(raft_event::propose{single_entry(entry_kind::no_op)});
-  }
-  CHECK(leader.core().leadership()->log().last_accepted() == log_index{last + no_ops + (has_script ? 1 : 0)});
-  CHECK(context.is_hang_hidden == (has_script || !options.term_start_no_op));
-  const auto is_warning = [](const peer_action& each) { return std::holds_alternative<fact>(each); };
-  CHECK(std::ranges::count_if(context.out.actions, is_warning) == (progresses ? 0 : 1));
 }
 
 } // namespace troupe::applier_watch_test

@@ -44,7 +44,7 @@ public:
     core_.forgets_what_it_said();
     core_.becomes_leader();
   }
-  void begins_to_hand_over() { REQUIRE(core_.hears(hand_over{nobody}).why_not.empty()); }
+  void begins_to_hand_over() { REQUIRE(core_.hears(hand_over{nobody, handover_reason::stopping}).why_not.empty()); }
   void waits(duration span) {
     for (const auto until = core_.now() + span; core_.now() < until;) {
       core_.wait(20ms);

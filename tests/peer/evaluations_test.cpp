@@ -160,13 +160,28 @@ struct evaluating_leader {
 
 } // namespace
 
-TEST_CASE_FIXTURE(evaluating_leader, "A request that hides a stuck applier from the followers is refused") {
-  request();
-  wait(1s);
-  REQUIRE(leader.last() == 1);
-  context.is_hang_hidden = true;
-  finish_step();
-  CHECK(leader.last() == 2);
+TEST_CASE_FIXTURE(evaluating_leader, "A transfer waits for the accepted requests while they finish") {
+  for (int i = 0; i < 8; ++i)
+    request();
+  leader.receives_reply(2, 1);
+  REQUIRE(leader.hears(hand_over{nobody}).why_not.empty());
+  SUBCASE("each takes two election timeouts") {
+    for (int i = 0; i < 8; ++i) {
+      wait(2s);
+      REQUIRE(leader.core().is_handing_over());
+      leader.forgets_what_it_said();
+      answer({command_of("done")});
+      commit();
+      apply();
+    }
+    CHECK(leader.says<timeout_now>().about.to == peer_id{2});
+  }
+  SUBCASE("one does not end") {
+    wait(4900ms);
+    CHECK(leader.core().is_handing_over());
+    wait(300ms);
+    CHECK_FALSE(leader.core().is_handing_over());
+  }
 }
 
 TEST_CASE_FIXTURE(evaluating_leader, "A leader that yields refuses the requests that wait for its stuck applier") {
@@ -175,7 +190,9 @@ TEST_CASE_FIXTURE(evaluating_leader, "A leader that yields refuses the requests 
   wait(1s);
   REQUIRE(asked.size() == 1);
   REQUIRE(leader.last() == 1);
-  leader.hears(raft_event::yield{log_index{1}});
+  leader.receives_reply(2, 1, log_index{1});
+  leader.core().set_applier_hung(true);
+  REQUIRE(leader.hears(hand_over{nobody, handover_reason::apply_behind}).why_not.empty());
   finish_step();
   CHECK(leader.last() == 3);
   CHECK(reports.back().phase == evaluation_phase::ended);

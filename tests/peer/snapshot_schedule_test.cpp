@@ -257,9 +257,12 @@ namespace {
 /// Has stored its service's snapshot of index 10. Follower 2 has the whole log, and follower 3 nothing.
 struct service_leader : leader_parts {
   service_leader() : leader_parts{{}, 20, 10} {
-    leader.hears_of_follower(3, 0);
+    leader.receives_reply(2, 21);
+    leader.receives_reply(3, 0);
     offer();
     store();
+    leader.hears(raft_event::compact{log_index{10}, log_index{10}});
+    leader.disk_catches_up();
   }
 
   void offer() { schedule.handle(take_snapshot{log_index{10}, shared_bytes{"state"}}); }
@@ -276,7 +279,10 @@ struct service_leader : leader_parts {
     const piece_read read{{peer_id{follower}, leader.state().term(), 1, log_index{index}}, {}, "a wrong checksum"};
     schedule.handle(read);
     context.out.actions.clear();
-    return schedule.take_due_successor(read).value();
+    leader.forgets_what_it_said();
+    if (schedule.needs_other_leader(read))
+      leader.hears(hand_over{nobody, handover_reason::snapshot_damaged});
+    return leader.is_silent() ? 0 : leader.says<timeout_now>().about.to.value();
   }
 
   snapshot_schedule schedule{context, {}, false, true};
@@ -327,8 +333,19 @@ TEST_CASE_FIXTURE(service_leader, "A leader with a damaged snapshot hands over, 
     }
     CHECK(fail_to_read(3) == 3);
   }
+  SUBCASE("to each in turn, because their snapshots may be damaged, too") {
+    for (const std::uint64_t expected : {2, 3, 2}) {
+      for (int turn = 0; turn < 100; ++turn) {
+        leader.wait(200ms);
+        leader.receives_reply(2, 21);
+        leader.receives_reply(3, 21);
+      }
+      CHECK(fail_to_read(3) == expected);
+    }
+  }
   SUBCASE("not if that voter's disk is full") {
     leader.hears(follower_heard{peer_id{2}, leader.state().term(), 1, log_index{21}, 0, leader.now(), true});
     CHECK(fail_to_read(3) == 0);
+    CHECK_FALSE(leader.core().is_handing_over());
   }
 }

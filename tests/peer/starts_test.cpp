@@ -68,7 +68,7 @@ struct starting_leader : leader_parts {
     else if (percent < 97)
       context.has_too_many_effects = percent < 83;
     else if (percent < 99)
-      leader.hears(hand_over{peer_id{2}});
+      leader.hears(hand_over{peer_id{2}, handover_reason::stopping});
     else
       leader.hears(sends_entries(2, leader.term() + 1, {}));
   }

@@ -1,4 +1,5 @@
 // Relays around a cut link, the choice of a leader, and the pace of a move.
+#include "actors/peer/policies/handover_backoff.hpp"
 #include "actors/shards/coordinator.hpp"
 #include "actors/shards/group/leadership.hpp"
 #include "actors/shards/map/planner.hpp"
