@@ -32,7 +32,7 @@ answer_list answer_with(log_index index) {
 applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_machine> machine, std::size_t max_held,
                            versioned_level supported, std::optional<checkpoints> on_disk)
     : group_{group}, service_{machine ? nullptr : std::make_shared<service_feed>(self)},
-      machine_{machine ? std::move(machine) : service_}, max_held_{max_held}, supported_{supported}, on_disk_{std::move(
+      machine_{machine ? std::move(machine) : service_}, held_{max_held}, supported_{supported}, on_disk_{std::move(
                                                                                                          on_disk)} {
   if (!on_disk_)
     return;
@@ -365,10 +365,8 @@ void applier_core::finish_front() {
     drop_old_fork();
   }
   work_.pop_front();
-  while (!held_.empty() && held_.begin()->first <= applied_) {
-    held_bytes_ -= held_.begin()->second.block.payload.size();
-    handle(std::move(held_.extract(held_.begin()).mapped()));
-  }
+  while (auto request = held_.take_ready(applied_))
+    handle(*std::move(request));
 }
 
 applied applier_core::report_applied(std::size_t bytes) const {
@@ -398,12 +396,11 @@ void applier_core::handle(answer_queries request) {
       work_.emplace_back(std::move(request));
     else
       work_.emplace_back(queries{std::move(request.block), std::move(request.who)});
-  } else if (held_.size() >= max_held_ || held_bytes_ >= max_held_bytes_) {
+  } else if (held_.is_full()) {
     out_.replies.push_back({request.who, refusal::busy});
   } else {
     wake_at(request.who.deadline);
-    held_bytes_ += request.block.payload.size();
-    held_.emplace(request.at, request);
+    held_.add(std::move(request));
   }
 }
 
@@ -415,20 +412,9 @@ bool applier_core::is_about_to_apply(log_index index) const {
 
 // Each read ends by its deadline, whatever the applier waits for. Only its own long work, such as a script, is excused.
 void applier_core::handle(held_due) {
-  for (auto& [index, each] : held_) {
-    if (each.who.deadline <= now_ && is_about_to_apply(index))
-      each.who.deadline = now_ + std::chrono::milliseconds{100};
-    if (each.who.deadline <= now_) {
-      held_bytes_ -= each.block.payload.size();
-      out_.replies.push_back({each.who, refusal::not_ready});
-    } else {
-      out_.held_due_at = std::min(each.who.deadline, out_.held_due_at.value_or(instant::max()));
-    }
-  }
-  if (out_.held_due_at) // The pause grows with the walk, so that many deadlines cost no more time than a few.
-    out_.held_due_at = std::max(*out_.held_due_at, now_ + std::chrono::microseconds{2 * held_.size()});
-  std::erase_if(held_, [this](const auto& each) { return each.second.who.deadline <= now_; });
-  is_held_timer_set_ = !held_.empty();
+  const auto is_near = [this](log_index index) { return is_about_to_apply(index); };
+  out_.held_due_at = held_.refuse_overdue(now_, is_near, out_.replies);
+  is_held_timer_set_ = out_.held_due_at.has_value();
   drop_old_fork();
 }
 
@@ -661,8 +647,7 @@ void applier_core::abandon_front(refusal for_queries) {
 void applier_core::handle(stop_peer) {
   while (!work_.empty())
     abandon_front(refusal::stopped);
-  for (const auto& [index, each] : std::exchange(held_, {}))
-    out_.replies.push_back({each.who, refusal::stopped});
+  held_.refuse_all(refusal::stopped, out_.replies);
   out_.to_peer.clear();
   speculative_.reset();
   watched_.reset();

@@ -6,6 +6,7 @@
 #include "actors/applier/checkpoints.hpp"
 #include "actors/applier/drop_pace.hpp"
 #include "actors/applier/effect_queue.hpp"
+#include "actors/applier/held_reads.hpp"
 #include "actors/applier/part_builder.hpp"
 #include "actors/applier/service_feed.hpp"
 #include "actors/applier/speculation_policy.hpp"
@@ -19,7 +20,6 @@
 #include "messages/snapshots.hpp"
 
 #include <deque>
-#include <map>
 
 namespace troupe {
 
@@ -82,7 +82,7 @@ public:
   void drop_overdue_queries(duration grace) { query_grace_ = grace; }
 
   /// Refuses further reads while so many bytes of them wait for entries.
-  void limit_held_bytes(std::size_t most) { max_held_bytes_ = most; }
+  void limit_held_bytes(std::size_t most) { held_.limit_bytes(most); }
 
   /// The applier reports progress within long work. It sizes its calls so that each takes about `goal`.
   void report_progress(duration goal);
@@ -176,7 +176,7 @@ private:
   log_index timed_;                     ///< The agenda has the time of this entry.
   std::optional<effect_queue> watched_; ///< Set by the first `ask_effects`.
   bool are_effects_awaited_ = false;
-  std::size_t max_held_;
+  held_reads held_;
   versioned_level supported_;
   std::optional<checkpoints> on_disk_;
   versioned_level level_ = 1; ///< In force after the last entry that was executed.
@@ -203,9 +203,6 @@ private:
   std::optional<call_sizes> sizes_; ///< Of a state machine's calls. `service_` sizes its deliveries itself.
   std::size_t called_with_ = 0;     ///< The operations of the last `work_on`.
   duration unreported_work_{};
-  std::multimap<log_index, answer_queries> held_;
-  std::size_t held_bytes_ = 0;
-  std::size_t max_held_bytes_ = SIZE_MAX;
   bool is_held_timer_set_ = false;
   struct {
     instant began;
