@@ -33,7 +33,7 @@ applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_m
                            versioned_level supported, std::optional<checkpoints> on_disk)
     : group_{group}, service_{machine ? nullptr : std::make_shared<service_feed>(self)},
       machine_{machine ? std::move(machine) : service_}, held_{max_held}, supported_{supported}, on_disk_{std::move(
-                                                                                                         on_disk)} {
+                                                                                                     on_disk)} {
   if (!on_disk_)
     return;
   timed_ = resumed();
@@ -42,10 +42,25 @@ applier_core::applier_core(peer_id self, group_id group, std::shared_ptr<state_m
   offsets_ = on_disk_->start().offsets;
 }
 
-void applier_core::report_progress(duration goal) {
-  sizes_.emplace(call_sizes{call_size{goal}, call_size{goal}});
-  if (service_)
-    service_->set_goal(goal);
+// A service gets all commands of a portion at once. The time of a delivery would include the wait in its mailbox.
+void applier_core::report_progress(duration limit) {
+  reports_progress_ = true;
+  if (!service_)
+    command_calls_ = query_calls_ = call_size{limit};
+}
+
+// The search begins at the newest work, so that it passes each item of a long queue only once.
+template <class... Kinds>
+bool applier_core::has_waiting() const {
+  return std::any_of(work_.rbegin(), work_.rend(),
+                     [](const work& each) { return (std::holds_alternative<Kinds>(each) || ...); });
+}
+
+void applier_core::handle(apply_entries request) {
+  if (!has_waiting<entries>())
+    command_calls_.note_arrival(now_);
+  own_ = request.own;
+  work_.emplace_back(entries{std::move(request.batches), std::move(request.waiting)});
 }
 
 // After 5 ms, or 4 MiB of answers, other actors get the thread. For one command that takes longer, see `compute`.
@@ -65,8 +80,8 @@ void applier_core::handle(work_on) try {
 }
 
 void applier_core::note_end(applier_output& out, instant now) {
-  if (sizes_ && !service_ && called_with_ > 0)
-    (was_applying_ ? sizes_->commands : sizes_->queries).note_call(std::exchange(called_with_, 0), now_, now);
+  if (called_with_ > 0)
+    (was_applying_ ? command_calls_ : query_calls_).note_call(std::exchange(called_with_, 0), now_, now);
   unreported_work_ += now - now_;
   if (std::exchange(was_applying_, false))
     applying_ += now - now_;
@@ -77,14 +92,10 @@ void applier_core::note_end(applier_output& out, instant now) {
       report->hashing_took = hashes_.take_time_spent();
       unreported_work_ = {};
     }
-  if (sizes_ && unreported_work_ >= time_slice) {
+  if (reports_progress_ && unreported_work_ >= time_slice) {
     unreported_work_ = {};
     out.to_peer.emplace_back(applier_progress{});
   }
-}
-
-std::size_t applier_core::size_of_call(call_size call_sizes::*kind) {
-  return sizes_ && !TROUPE_MUTANT(calls_ignore_cost) ? ((*sizes_).*kind).next(now_) : SIZE_MAX;
 }
 
 void applier_core::advance(applier_probe) {
@@ -131,8 +142,6 @@ void applier_core::advance(entries& batch) {
   if (batch.is_done() && !hashes_.is_due() && out_.failure.empty()) {
     pass_time(batch);
     finish_front();
-  } else if (service_ && service_->is_full(now_)) {
-    deliver_gathered();
   } else if (!service_ && !batch.is_done()) { // A state machine need not use `end_answer`.
     finished_->raise(batch.next_index().before());
   }
@@ -173,10 +182,7 @@ void applier_core::apply_commands(entries& batch) {
   const auto next = sessions_.judge(batch.next_term());
   const bool runs = next.what == verdict::next || next.what == verdict::unnumbered;
   const bool is_own = next.what == verdict::next && next.id == own_.id && next.first + next.count > own_.first;
-  const auto room = service_ ? service_->room(now_) : size_of_call(&call_sizes::commands);
-  std::size_t most = next.count;
-  if (runs)
-    most = std::min(most, room);
+  std::size_t most = runs ? std::min<std::size_t>(next.count, command_calls_.next()) : next.count;
   if (agenda_ != nullptr && !TROUPE_MUTANT(command_overtakes_timer))
     most = std::min<std::size_t>(most, timed_.next() - batch.next_index());
   std::string whole;
@@ -322,11 +328,9 @@ void applier_core::set_offset(const entry_view& entry) {
 
 void applier_core::handle(service_done) {
   waits_for_ = wait::nothing;
-  service_->note_handled(now_);
+  service_->note_handled();
   finished_->raise(service_->handled());
-  const auto* batch = std::get_if<entries>(&work_.front());
-  if (batch == nullptr || (batch->is_done() && !hashes_.is_due()))
-    finish_front();
+  finish_front();
 }
 
 void applier_core::deliver(service_delivery next) {
@@ -334,13 +338,9 @@ void applier_core::deliver(service_delivery next) {
   out_.to_service = std::move(next);
 }
 
-void applier_core::deliver_gathered() {
-  deliver(service_->take_commands(std::get<entries>(work_.front()).batches(), now_));
-}
-
 void applier_core::finish_front() {
   if (service_ && service_->has_commands())
-    return deliver_gathered();
+    return deliver(service_->take_commands(std::get<entries>(work_.front()).batches()));
   const auto* batch = std::get_if<entries>(&work_.front());
   const auto at =
       batch != nullptr ? batch->batches().back().last_position() : std::get<load_snapshot>(work_.front()).what.at;
@@ -391,8 +391,10 @@ void applier_core::handle(answer_queries request) {
   if (request.at <= applied_ || TROUPE_MUTANT(reads_before_apply)
       || (request.is_barrier && TROUPE_MUTANT(barrier_before_delivery))) {
     if (request.is_barrier)
-      out_.replies.push_back({std::move(request.who), answer_with(service_ ? service_->handled() : applied_)});
-    else if (agenda_ != nullptr)
+      return out_.replies.push_back({std::move(request.who), answer_with(service_ ? service_->handled() : applied_)});
+    if (!has_waiting<queries, answer_queries>())
+      query_calls_.note_arrival(now_);
+    if (agenda_ != nullptr)
       work_.emplace_back(std::move(request));
     else
       work_.emplace_back(queries{std::move(request.block), std::move(request.who)});
@@ -440,7 +442,7 @@ void applier_core::advance(queries& batch) {
   if (query_grace_ && now_ - *query_grace_ > batch.deadline())
     return abandon_front(refusal::not_ready);
   auto& state = TROUPE_MUTANT(reads_speculative_state) && speculative_ ? speculative_->fork() : *machine_;
-  auto portion = batch.advance(state, service_ ? most_at_once : size_of_call(&call_sizes::queries));
+  auto portion = batch.advance(state, query_calls_.next());
   called_with_ = portion.answers.count();
   if (!batch.thrown() || portion.answers.count() > 0)
     answer(std::move(portion));
@@ -581,7 +583,7 @@ void applier_core::advance(const load_snapshot& request) {
   pieces_ = {};
   hashes_.forget();
   if (service_)
-    return deliver(service_->take_snapshot(request.what.at, now_));
+    return deliver(service_->take_snapshot(request.what.at));
   finish_front();
 }
 

@@ -84,8 +84,8 @@ public:
   /// Refuses further reads while so many bytes of them wait for entries.
   void limit_held_bytes(std::size_t most) { held_.limit_bytes(most); }
 
-  /// The applier reports progress within long work. It sizes its calls so that each takes about `goal`.
-  void report_progress(duration goal);
+  /// The applier reports progress within long work. It sizes its calls so that each ends well within `limit`.
+  void report_progress(duration limit);
 
   /// `finished` is to show how far the state machine or service has come, also within a call.
   void share_progress(std::shared_ptr<finished_index> finished) { finished_ = std::move(finished); }
@@ -95,10 +95,6 @@ private:
   using queries = query_workload<awaiting>;
   using work = std::variant<entries, queries, load_snapshot, take_state_view, evaluation_workload, answer_queries,
                             visit_machines, applier_probe>;
-  struct call_sizes {
-    call_size commands;
-    call_size queries;
-  };
   /// Why the work stands still. No work runs during a wait, so one value suffices.
   enum class wait : std::uint8_t {
     nothing,
@@ -109,10 +105,7 @@ private:
     shutdown,   ///< The applier has failed, and the node must end.
   };
 
-  void handle(apply_entries request) {
-    own_ = request.own;
-    work_.emplace_back(entries{std::move(request.batches), std::move(request.waiting)});
-  }
+  void handle(apply_entries request);
   void handle(answer_queries request);
   void handle(load_snapshot request) { work_.emplace_back(request); }
   void handle(take_state_view request);
@@ -146,7 +139,9 @@ private:
   void advance(evaluation_workload& block);
   void advance(visit_machines& request);
   void advance(applier_probe);
-  [[nodiscard]] std::size_t size_of_call(call_size call_sizes::*kind);
+  /// Returns whether work of one of these kinds waits.
+  template <class... Kinds>
+  [[nodiscard]] bool has_waiting() const;
   void drop_old_fork();
   void wake_at(instant due);
   void answer(answered_portion<awaiting> portion, bool is_of_replica = false);
@@ -163,7 +158,6 @@ private:
   void set_offset(const entry_view& entry);
   void fail(std::string why);
   void deliver(service_delivery next);
-  void deliver_gathered();
   void finish_front();
   void abandon_front(refusal for_queries);
   bool skip_to_newest_snapshot();
@@ -200,8 +194,10 @@ private:
   duration applying_{};           ///< Spent on entries since the last `applied`.
   state_hashes hashes_;
   std::optional<duration> query_grace_;
-  std::optional<call_sizes> sizes_; ///< Of a state machine's calls. `service_` sizes its deliveries itself.
-  std::size_t called_with_ = 0;     ///< The operations of the last `work_on`.
+  call_size command_calls_;
+  call_size query_calls_;
+  std::size_t called_with_ = 0; ///< The commands or queries of the last `work_on`.
+  bool reports_progress_ = false;
   duration unreported_work_{};
   bool is_held_timer_set_ = false;
   struct {

@@ -1,7 +1,9 @@
 /// \file
-/// Sizes the calls of a state machine, and the deliveries to a service, by the measured cost of an operation.
+/// Sizes the calls of a state machine by their own time.
 #pragma once
 
+#include "actors/applier/workload.hpp"
+#include "messages/mutant_names.hpp"
 #include "troupe/types.hpp"
 
 #include <algorithm>
@@ -11,48 +13,68 @@
 namespace troupe {
 
 /// Progress may show only between calls, so a call should end soon. It should also be large, because a state machine
-/// may pay for each call. So the size begins at 1, and grows at most fourfold, until a call takes `goal`.
+/// may pay for each call. So the size begins at 1, and doubles while a call takes under an eighth of `limit`.
 ///
-/// For example, with a goal of 1 s and commands of 20 ms, the calls get 1, 4, 16, 50, 50, ... commands.
-/// A smaller call gains nothing if each call syncs for 2 s. So the size also doubles while that hardly costs time.
+/// For example, with a limit of 5 s and commands of 50 ms, the calls get 1, 2, 4, 8, 16, 8, 16, ... commands.
+/// A smaller call gains nothing if each call syncs for 0.7 s. So the size also doubles while that hardly costs time.
 class call_size {
 public:
-  /// After a longer pause, other work may follow, whose cost is unknown.
-  static constexpr auto memory = std::chrono::milliseconds{100};
+  /// `limit` is how long a call may take before it looks like a hang. By default, no call is too long.
+  explicit call_size(duration limit = duration::max()) : limit_{limit} {}
 
-  explicit call_size(duration goal) : goal_{goal} {}
-
-  /// Returns the most operations for a call that begins now.
-  [[nodiscard]] std::size_t next(instant now) {
-    if (now - ended_at_ > memory)
-      *this = call_size{goal_};
-    return size_;
+  /// Returns the most items for the next call.
+  [[nodiscard]] std::size_t next() const {
+    return limit_ == duration::max() || TROUPE_MUTANT(calls_ignore_cost) ? most_at_once : size_;
   }
 
+  /// Notes that items have come while none were waiting. After a pause, their cost is unknown.
+  void note_arrival(instant now) {
+    if (now - ended_at_ > pause)
+      *this = call_size{limit_};
+  }
+
+  /// Notes a call of at least one item.
   void note_call(std::size_t count, instant began, instant ended) {
-    const auto took = std::chrono::duration<double>{std::max(ended - began, duration{1})};
-    const auto fitting = std::ceil(static_cast<double>(count) * (goal_ / took));
-    size_ = static_cast<std::size_t>(std::clamp(fitting, 1.0, static_cast<double>(std::max(size_, 4 * count))));
-    if (last_count_ > 0 && count != last_count_) {
-      const auto growth = static_cast<double>(count) / static_cast<double>(last_count_);
-      is_cost_per_call_ = std::log(took / last_took_) / std::log(growth) < 0.5;
-    }
-    if (is_cost_per_call_ && 2 * took <= most_goals * goal_)
-      size_ = std::max(size_, 2 * count);
-    last_count_ = count;
-    last_took_ = took;
+    if (count != last_.count)
+      other_ = last_;
+    last_ = {count, std::max(ended - began, duration{1})};
     ended_at_ = ended;
+    size_ = std::min(size_after_last(), most_at_once);
   }
 
 private:
-  /// A doubled call must end within so many goals, even if its time doubles too. A deadline is four of them.
-  static constexpr double most_goals = 3.25;
+  struct call {
+    std::size_t count = 0;
+    duration took{};
+  };
 
-  duration goal_;
-  std::size_t last_count_ = 0;
-  std::chrono::duration<double> last_took_{};
-  bool is_cost_per_call_ = true; ///< The last change of the count has changed the time by less than its square root.
+  static constexpr auto pause = std::chrono::milliseconds{100};
+
+  [[nodiscard]] std::size_t size_after_last() const {
+    const auto goal = limit_ / 8;
+    const auto [count, took] = last_;
+    if (took < goal) { // A call that was not full keeps the size, as far as that many items would be quick, too.
+      const auto fitting = std::min(static_cast<std::size_t>(goal / took), most_at_once) * count;
+      return std::max(2 * count, std::min(size_, fitting));
+    }
+    if (count > 1 && !is_cost_per_call())
+      return count / 2;
+    return took < (limit_ - goal) / 2 ? 2 * count : count; // The doubled call may take twice as long after all.
+  }
+
+  /// Returns whether two calls of different sizes took about as long. With twice the items, that is within 41 %.
+  [[nodiscard]] bool is_cost_per_call() const {
+    const auto spread = [](auto a, auto b) {
+      return static_cast<double>(std::max(a, b)) / static_cast<double>(std::min(a, b));
+    };
+    return other_.count > 0
+        && spread(last_.took.count(), other_.took.count()) < std::sqrt(spread(last_.count, other_.count));
+  }
+
+  duration limit_;
   std::size_t size_ = 1;
+  call last_;
+  call other_; ///< The newest call whose count differs from that of `last_`.
   instant ended_at_{};
 };
 

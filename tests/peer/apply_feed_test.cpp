@@ -36,6 +36,7 @@ SCENARIO("what commits while a service works becomes one portion") {
   apply_feed feed{peer.context, requests, session};
   const auto commit_one = [&](duration later, std::size_t bytes) {
     peer.leader.wait(later);
+    peer.context.now = peer.leader.now();
     peer.leader.proposes(std::string(bytes, 'x'));
     peer.leader.disk_catches_up();
     peer.leader.hears_of_follower(2, peer.leader.last());
@@ -61,8 +62,16 @@ SCENARIO("what commits while a service works becomes one portion") {
   WHEN("they commit over a long time, so that one portion would hide the service's progress") {
     for (int i = 0; i < 8; ++i)
       commit_one(std::chrono::milliseconds{200}, 10);
-    CHECK(next_portion_ends_at() == 5);
-    CHECK(next_portion_ends_at() == 8);
+    CHECK(next_portion_ends_at() == 6);
+    CHECK(next_portion_ends_at() == 9);
+  }
+  WHEN("they never end, and each portion waits 2.5 s in a busy mailbox") {
+    for (int portion = 0; portion < 20; ++portion) {
+      for (int i = 0; i < 25; ++i)
+        commit_one(std::chrono::milliseconds{100}, 10);
+      const auto end = next_portion_ends_at();
+      CHECK(peer.leader.commit() - end <= 30);
+    }
   }
 }
 

@@ -1,6 +1,5 @@
 // What counts as an applier's progress, and how that moves deadlines and limits.
 #include "actors/applier/applier_core.hpp"
-#include "actors/applier/call_size.hpp"
 #include "actors/peer/policies/applier_probes.hpp"
 #include "actors/port/batch_deadlines.hpp"
 #include "tests/peer/leader_parts.hpp"
@@ -13,16 +12,67 @@ using namespace test;
 
 constexpr instant began{1h};
 
-/// Returns the sizes of calls in a row, each of which takes `fixed`, and `each` for each command.
-std::vector<std::size_t> sizes_of(call_size& size, instant& now, int calls, duration fixed, duration each) {
-  std::vector<std::size_t> all;
-  for (; calls > 0; --calls) {
-    const auto count = all.emplace_back(std::min<std::size_t>(size.next(now), 256));
-    const auto before = std::exchange(now, now + fixed + each * static_cast<int>(count));
-    size.note_call(count, before, now);
+/// A state machine whose calls take time on a clock of the test. It notes their sizes.
+struct costly_machine final : state_machine {
+  std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+    sizes.push_back(commands.size());
+    now += per_call + per_item * static_cast<int>(commands.size());
+    answers.ends.resize(commands.size());
+    return commands.size();
   }
-  return all;
+  void query(std::string_view /*content*/, answer_list& answers) override {
+    if (answers.count() == 0)
+      sizes.push_back(0);
+    ++sizes.back();
+    now += per_item;
+    answers.add({});
+  }
+  std::unique_ptr<state_view> save() override { return view_of({}); }
+  void load(chunk_source& /*chunks*/) override {}
+
+  instant now = began;
+  duration per_call{};
+  duration per_item{};
+  std::vector<std::size_t> sizes;
+};
+
+entry_block block_of(std::size_t count) {
+  entry_block_builder block;
+  for (; count > 0; --count)
+    block.add(entry_kind::command, "x");
+  return block.take();
 }
+
+/// An applier with the default limit of 5 s for a call.
+struct timed_applier {
+  using sizes = std::vector<std::size_t>;
+
+  timed_applier() { core.report_progress(5s); }
+
+  /// Returns the sizes of the calls for so many commands.
+  sizes apply(std::size_t count, duration per_call, duration per_item) {
+    const auto batch = entry_batch::stamp(block_of(count), term_number{1}, std::exchange(next, next + count), 0);
+    return run(apply_entries{{batch}, {}}, per_call, per_item);
+  }
+
+  sizes run(auto request, duration per_call, duration per_item) {
+    machine->per_call = per_call;
+    machine->per_item = per_item;
+    static_cast<void>(core.step(std::move(request), machine->now));
+    while (core.has_work()) {
+      auto out = core.step(work_on{}, machine->now);
+      core.note_end(out, machine->now);
+      if (out.yields)
+        static_cast<void>(core.step(apply_due{}, machine->now += others_take));
+    }
+    return std::exchange(machine->sizes, {});
+  }
+
+  std::shared_ptr<costly_machine> machine = std::make_shared<costly_machine>();
+  applier_core core{peer_id{1}, {}, machine, 1, 1};
+  log_index next{1};
+  duration others_take{}; ///< Whenever the applier yields its thread.
+};
 
 struct probing_peer : leader_parts {
   probing_peer() : leader_parts{small_limits(), 0, 0} {}
@@ -65,30 +115,73 @@ struct probing_peer : leader_parts {
 
 } // namespace
 
-TEST_CASE("Calls begin small, and grow until one takes its time") {
-  using sizes = std::vector<std::size_t>;
-  call_size size{1s};
-  auto now = began;
+TEST_CASE_FIXTURE(timed_applier, "Calls begin with one item, and only their own time sizes the next") {
+  const sizes doubling{1, 2, 4, 8, 16, 32, 64, 128, 256, 256};
   SUBCASE("costly commands") {
-    CHECK(sizes_of(size, now, 5, 0s, 31250us) == sizes{1, 4, 16, 32, 32});
-    CHECK(sizes_of(size, now, 3, 0s, 2s) == sizes{32, 1, 1});
+    CHECK(apply(55, 0s, 50ms) == sizes{1, 2, 4, 8, 16, 8, 16});
+  }
+  SUBCASE("costly queries") {
+    CHECK(run(answer_queries{{}, {}, block_of(55)}, 0s, 50ms) == sizes{1, 2, 4, 8, 16, 8, 16});
+    machine->now += 1s;
+    CHECK(run(answer_queries{{}, {}, block_of(7)}, 0s, 50ms) == sizes{1, 2, 4});
+  }
+  SUBCASE("commands that become costly") {
+    CHECK(apply(767, 0s, 1us) == doubling);
+    CHECK(apply(496, 0s, 50ms) == sizes{256, 128, 64, 32, 16});
+  }
+  SUBCASE("a few costly commands between cheap ones and an import") {
+    CHECK(apply(767, 0s, 1us) == doubling);
+    CHECK(apply(1, 0s, 200ms) == sizes{1});
+    CHECK(apply(300, 0s, 200ms).front() == 3);
   }
   SUBCASE("a state machine that pays for each call") {
-    CHECK(sizes_of(size, now, 20, 700ms, 1us).back() == 256);
+    CHECK(apply(767, 700ms, 1us) == doubling);
   }
-  SUBCASE("one whose calls take longer than the goal") {
-    CHECK(sizes_of(size, now, 10, 1600ms, 1us).back() == 256);
+  SUBCASE("one whose calls take nearly half of the limit") {
+    CHECK(apply(767, 2s, 1us) == doubling);
   }
-  SUBCASE("one whose disk becomes that slow under load") {
-    CHECK(sizes_of(size, now, 6, 0s, 10us).back() == 256);
-    CHECK(sizes_of(size, now, 6, 1600ms, 10us).back() == 256);
+  SUBCASE("one whose disk becomes slow under load") {
+    CHECK(apply(767, 0s, 10us) == doubling);
+    CHECK(apply(896, 1600ms, 10us) == sizes{256, 128, 256, 256});
+  }
+  SUBCASE("one whose disk becomes so slow that no call may grow") {
+    CHECK(apply(767, 0s, 10us) == doubling);
+    CHECK(apply(640, 3s, 10us) == sizes{256, 128, 128, 128});
+  }
+  SUBCASE("one whose second call was slow by chance") {
+    CHECK(apply(1, 700ms, 0s) == sizes{1});
+    CHECK(apply(2, 1500ms, 0s) == sizes{2});
+    CHECK(apply(767, 700ms, 0s) == doubling);
   }
   SUBCASE("commands that are too costly for a doubled call") {
-    CHECK(sizes_of(size, now, 3, 0s, 1700ms) == sizes{1, 1, 1});
+    CHECK(apply(3, 0s, 2400ms) == sizes{1, 1, 1});
   }
-  SUBCASE("a pause ends the memory of cheap commands") {
-    CHECK(sizes_of(size, now, 6, 0s, 1us) == sizes{1, 4, 16, 64, 256, 256});
-    CHECK(size.next(now + 1s) == 1);
+  SUBCASE("other actors keep the thread for long") {
+    others_take = 3s;
+    CHECK(apply(767, 10ms, 1us) == doubling);
+  }
+  SUBCASE("a small batch of cheap commands keeps the size, and a pause ends it") {
+    CHECK(apply(767, 0s, 1us) == doubling);
+    CHECK(apply(1, 0s, 1us) == sizes{1});
+    CHECK(apply(256, 0s, 1us) == sizes{256});
+    machine->now += 1s;
+    CHECK(apply(767, 0s, 1us) == doubling);
+  }
+}
+
+TEST_CASE("A service gets a whole portion at once, however long the last one has waited in its mailbox") {
+  applier_core core{peer_id{1}, {}, nullptr, 1, 1};
+  core.report_progress(5s);
+  auto now = began;
+  for (const std::uint64_t first : {1, 1001}) {
+    const auto batch = entry_batch::stamp(block_of(1000), term_number{1}, log_index{first}, 0);
+    auto out = core.step(apply_entries{{batch}, {}}, now);
+    while (core.has_work()) {
+      out = core.step(work_on{}, now);
+      core.note_end(out, now);
+    }
+    REQUIRE(std::get<applied_commands>(out.to_service.value()).size() == 1000);
+    static_cast<void>(core.step(service_done{}, now += 2500ms));
   }
 }
 

@@ -1,5 +1,6 @@
 #include "actors/peer/policies/apply_feed.hpp"
 
+#include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
 
@@ -10,12 +11,16 @@ void apply_feed::feed() {
   const auto& state = peer_.state;
   const auto most_bytes = state.options.limits.apply_backlog_bytes;
   // A service takes one portion at a time. So what commits while it works becomes one portion.
-  // Only whole portions count as applied. To keep the backlog's age true, each spans a short time of commits.
+  // Only whole portions count as applied. To keep the backlog's age true, each spans half of that age at most.
+  // A fixed span would let a service with a busy mailbox fall ever further behind.
+  const auto span = std::max(state.options.times.election_timeout_min, state.backlog.waited(peer_.now) / 2);
   const auto has_room = [&] { return peer_.machine ? backlog_bytes_ < most_bytes : backlog_.empty(); };
   while (fed_ < state.commit && has_room() && !own_read_) {
     auto end = std::min(state.commit, fed_.next() + most_bytes / operation_cost_bytes);
     if (!peer_.machine)
-      end = std::clamp(state.backlog.end_of_oldest(state.options.times.election_timeout_min, end), fed_.next(), end);
+      end = std::clamp(state.backlog.end_of_oldest(span, end), fed_.next(), end);
+    if (TROUPE_MUTANT(service_gets_single_commands) && !peer_.machine)
+      end = fed_.next();
     if (log_.in_window(fed_.next())) {
       apply(log_.entries(fed_.next(), end, bytes_at_once));
     } else {
