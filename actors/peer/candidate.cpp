@@ -108,10 +108,24 @@ bool candidate::answers_open_election(const vote_reply& reply) const {
 }
 
 next_role candidate::count_late_vote(peer_id voter, bool is_granted) {
-  open_->votes.record(voter, is_granted);
-  if (!open_->votes.is_won(peer_.members()))
+  if (open_->votes.has_answered(voter))
     return {};
-  return {next_role::leader, cause_};
+  open_->votes.record(voter, is_granted);
+  if (open_->votes.is_won(peer_.members()))
+    return {next_role::leader, cause_};
+  part_from_rivals(peer_.now - open_->began_at);
+  return {};
+}
+
+// A slow voter's pre-votes wait for the sync of its vote. So they reach all candidates at one instant, whatever their
+// timeouts were. For example, nodes 4 and 5 have split term 7, and node 1 syncs for 3 s. Both would then stand in
+// term 8, and split it, too. So a candidate that gets such a late answer gives up its pre-vote, and waits 0 to 3 s.
+void candidate::part_from_rivals(duration late) {
+  if (late < peer_.options.times.election_timeout_min || TROUPE_MUTANT(candidates_stay_together))
+    return;                    // No rival's timeout has passed yet.
+  round_ = ++peer_.vote_round; // The pre-votes that follow that answer are stale now.
+  asks_again_at_ = instant::max();
+  peer_.timer.scatter(peer_.now, late);
 }
 
 // Two candidates of one term may have split the votes. The one with the newer log, or the lower id, retries early.

@@ -14,6 +14,7 @@ public:
   struct election {
     std::uint64_t round = 0;
     ballot votes;
+    instant began_at;
   };
 
   /// A pre-vote that follows an election keeps that election `open`.
@@ -32,7 +33,7 @@ public:
   [[nodiscard]] const ballot& votes() const { return votes_; }
   /// Returns the election that a late vote could still win, if any.
   [[nodiscard]] std::optional<election> open_election() const {
-    return is_pre_vote_ ? open_ : election{round_, votes_};
+    return is_pre_vote_ ? open_ : election{round_, votes_, began_at_};
   }
 
 private:
@@ -42,6 +43,7 @@ private:
   [[nodiscard]] next_role count(peer_id voter, bool is_granted);
   [[nodiscard]] bool answers_open_election(const vote_reply& reply) const;
   [[nodiscard]] next_role count_late_vote(peer_id voter, bool is_granted);
+  void part_from_rivals(duration late);
 
   raft_state& peer_;
   bool is_pre_vote_;

@@ -32,6 +32,9 @@ public:
   /// Notes that both are durable. After a slow write, a peer without a leader begins a longer wait.
   void note_vote_durable(instant now, bool has_leader);
 
+  /// Begins a wait of random length, after a voter has answered so late. See `candidate::part_from_rivals`.
+  void scatter(instant now, duration late) { wait(now, {}, std::min(late, 10 * times_.election_timeout_min)); }
+
   [[nodiscard]] instant deadline() const { return deadline_; }
 
   /// A number nobody else is likely to draw: names vote rounds apart across restarts.

@@ -265,6 +265,56 @@ TEST_CASE("A vote counts during the pre-votes that follow its election") {
   CHECK(peer.core().is_leader() == wins);
 }
 
+TEST_CASE("Candidates that get a slow voter's answers at one instant stand at different times") {
+  std::set<duration> waits;
+  for (const std::uint64_t id : {2, 3}) {
+    peer_options options;
+    options.seed = id;
+    lone_peer peer{id, 3, {}, options};
+    stands(peer);
+    peer.disk_catches_up();
+    auto refusal = grant(peer.requests_for_votes().front());
+    refusal.granted = false;
+    for (int i = 0; i < 3; ++i)
+      peer.waits_in_vain_for_a_leader();
+    const auto pre_vote = grant(peer.requests_for_votes().back());
+    peer.hears(refusal);
+    const auto due = peer.state().timer.deadline();
+    peer.hears(refusal); // The voter answers each repeated request.
+    peer.hears(pre_vote);
+    CHECK(peer.term() == 1);
+    CHECK(peer.state().timer.deadline() == due);
+    CHECK(due - peer.now() <= 3s);
+    waits.insert(due - peer.now());
+    peer.wait(due - peer.now() - 1us);
+    CHECK(peer.requests_for_votes().empty());
+    peer.wait(1us);
+    peer.hears(grant(peer.requests_for_votes().at(0)));
+    CHECK(peer.term() == 2);
+  }
+  CHECK(waits.size() == 2);
+}
+
+TEST_CASE("A pre-vote that is late for another reason, or follows a quick refusal, starts the election at once") {
+  lone_peer peer;
+  stands(peer);
+  peer.disk_catches_up();
+  auto refusal = grant(peer.requests_for_votes().front());
+  refusal.granted = false;
+  SUBCASE("the voters were down") {
+    for (int i = 0; i < 3; ++i)
+      peer.waits_in_vain_for_a_leader();
+  }
+  SUBCASE("the candidate retries early after a split vote") {
+    peer.hears(asks_for_vote(3, 1));
+    peer.wait(50ms);
+    REQUIRE(peer.core().candidacy()->is_pre_vote());
+    peer.hears(refusal);
+  }
+  peer.hears(grant(peer.requests_for_votes().back()));
+  CHECK(peer.term() == 2);
+}
+
 // -- appliers --------------------------------------------------------------------------------------------------------
 
 TEST_CASE("A backlog's age is that of its oldest entry") {
