@@ -1,12 +1,17 @@
 #include "actors/link/identity_checks.hpp"
 
+#include "messages/mutant_names.hpp"
+
 namespace troupe {
 
 void identity_checks::handle(const hello_heard& heard) {
   const auto& words = heard.words;
-  if (brings_newer_members(*me_, words) && !follow_members_of(heard))
-    return out_.verdicts.push_back(
-        {heard, refusal_notice{link_refusal::unconfirmed, "its members are not confirmed yet"}});
+  if (brings_newer_members(*me_, words)) {
+    if (!is_confirmed(heard) && !TROUPE_MUTANT(address_from_caller))
+      return out_.verdicts.push_back(
+          {heard, refusal_notice{link_refusal::unconfirmed, "its members are not confirmed yet"}});
+    handle(words.members);
+  }
   auto notice = heard.is_inbound ? judge_caller(*me_, known_, words) : judge(*me_, known_, words);
   if (const auto place = known_.find(words.from); place != known_.end()) {
     auto& known = place->second;
@@ -22,24 +27,11 @@ void identity_checks::handle(const hello_heard& heard) {
     waiting_[words.from][heard.is_inbound] = heard;
 }
 
-// Clones may have moved their members, and this node would then find them at the new addresses. So it believes an
-// unconfirmed caller only once it has lost its cluster. Until then, real changes reach it through its log or its dials.
-// For example, all others have moved while this node was down. Then only their calls can name the new addresses.
-bool identity_checks::follow_members_of(const hello_heard& heard) {
-  const auto& words = heard.words;
-  std::vector<peer_id> moved;
-  for (const auto& [id, one] : me_->members.members)
-    if (words.members.has(id, one.disk) && words.members.find(id)->address != one.address)
-      moved.push_back(id);
-  const auto before = known_.contains(words.from) ? known_.at(words.from) : std::nullopt;
-  const bool is_member = before && before->disk == words.disk;
-  if (heard.is_inbound && (is_member ? met(before, words) != *before : !moved.empty())) {
-    if (heard.is_in_contact || (is_member && words.boot <= before->boot))
-      return false;
-    out_.moved_by_caller = std::move(moved);
-  }
-  handle(words.members);
-  return true;
+// Clones may have moved their members, or added one. Their calls look like those of a real cluster that did so while
+// this node was down. If this node followed them, their leader would overwrite entries that it has acknowledged.
+bool identity_checks::is_confirmed(const hello_heard& heard) const {
+  const auto before = known_.contains(heard.words.from) ? known_.at(heard.words.from) : std::nullopt;
+  return !heard.is_inbound || before == met(before, heard.words);
 }
 
 // Hellos that have waited are judged again: the member may have restarted meanwhile.

@@ -11,15 +11,13 @@ namespace troupe {
 /// A node listens to another only once it has durably recorded that one's disk and start. So it recognises a wiped
 /// disk, or an older copy, even after its own restart. Of each member one hello per direction waits for that record.
 /// A newer start is recorded only from an outbound hello: see `judge_caller`.
+/// Members and their addresses come from the log, from a recorded start, or from an outbound hello.
 class identity_checks {
 public:
   struct hello_heard {
     hello words;
     bool is_inbound = false;
     std::uint64_t link = 0; ///< The inbound connection, or the dialer's attempt.
-    /// This node has not lost its cluster: it has a leader, may soon have one, or that member's recorded start is
-    /// linked.
-    bool is_in_contact = false;
   };
   /// As output it is to be made durable. As event it is durable.
   struct record {
@@ -32,7 +30,6 @@ public:
   /// To be carried out in this order.
   struct output {
     std::optional<membership> former_members; ///< A newer configuration has replaced this one.
-    std::vector<peer_id> moved_by_caller;     ///< Only an unconfirmed caller has named their new addresses.
     std::vector<record> records;
     bool is_first_meeting = false;
     std::vector<verdict> verdicts;
@@ -51,9 +48,9 @@ public:
 
 private:
   void handle(const hello_heard& heard);
-  [[nodiscard]] bool follow_members_of(const hello_heard& heard);
   void handle(const record& durable);
   void handle(const membership& committed);
+  [[nodiscard]] bool is_confirmed(const hello_heard& heard) const;
   [[nodiscard]] bool is_recorded(peer_id peer) const;
 
   link_identity* me_;

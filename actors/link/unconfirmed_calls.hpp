@@ -18,9 +18,9 @@ public:
 
   /// Returns whether the calls in the name of `peer` have lasted.
   [[nodiscard]] bool note(peer_id peer, instant now) {
+    std::erase_if(calls_, [&](const auto& each) { return now - each.second.last > ends_after_; });
     auto& calls = calls_.try_emplace(peer, series{{}, now}).first->second;
-    const auto pause = now - calls.last;
-    calls = {pause > ends_after_ ? duration{} : calls.lasted + std::min(pause, retry_most_), now};
+    calls = {calls.lasted + std::min(now - calls.last, retry_most_), now};
     return calls.lasted >= lasts_after_;
   }
 

@@ -258,15 +258,15 @@ TEST_CASE("a node that has promised a level refuses a new member that supports l
   CHECK(judge(promised, known, joiner).value().reason == link_refusal::joining);
 }
 
-TEST_CASE("a newer start brings its members only once the recorded start has no link") {
+TEST_CASE("a newer start brings its members only when this node has dialed it") {
   auto own = me;
   identity_checks checks{own, known};
   auto words = introduce({"blue", peer_id{2}, disk_two, 10, {10, 9}}, peer_id{1});
   words.members.version = 1;
   words.members.members[peer_id{1}].disk = me.disk;
   words.members.members[peer_id{2}].disk = disk_two;
-  CHECK_FALSE(checks.step(identity_checks::hello_heard{words, true, 1, true}).former_members);
+  CHECK_FALSE(checks.step(identity_checks::hello_heard{words, true, 1}).former_members);
   CHECK(own.members.version == 0);
-  CHECK(checks.step(identity_checks::hello_heard{words, true, 2, false}).former_members);
+  CHECK(checks.step(identity_checks::hello_heard{words, false, 2}).former_members);
   CHECK(own.members.version == 1);
 }

@@ -53,6 +53,32 @@ link_identity with_members(link_identity me, std::uint64_t version, const endpoi
   return me;
 }
 
+/// Returns the node with members 1 and 2, and with node 4, which they have added at `fourth`.
+link_identity with_new_member(const link_identity& me, const endpoint& second, const endpoint& fourth) {
+  auto grown = with_members(me, 3, second);
+  grown.members.members[peer_id{4}] = {.disk = disk(4), .address = to_string(fourth), .votes = true};
+  return grown;
+}
+
+/// Returns the options of node 1, which knows the members 1 and 2.
+link_options beside(const endpoint& second) {
+  auto options = options_of(1);
+  options.me = with_members(options.me, 1, second);
+  return options;
+}
+
+void set_leader(host& at, peer_id leader) {
+  peer_news news;
+  news.leadership.leader = leader;
+  caf::anon_send(at.door.acceptor, news);
+  caf::anon_send(at.door.acceptor, watch_health{caf::actor_cast<health_listener>(at.listener)});
+  await<inbound_links>(at.listener); // The acceptor has the news.
+}
+
+void await_new_member(host& at) {
+  await<links_changed>(at.local, [](const links_changed& m) { return m.linked.members.has(peer_id{4}, disk(4)); });
+}
+
 } // namespace
 
 TEST_CASE("U10: a clone at another address is ignored, and the original keeps both links") {
@@ -189,50 +215,91 @@ TEST_CASE("a pause for a slow disk is no sign of a clone, and calls that go on a
   CHECK(calls.lasting(begin + 3400ms).contains(peer_id{2}));
 }
 
-TEST_CASE("a move that only an unconfirmed caller names is believed once the cluster is lost") {
+TEST_CASE("members come from a recorded start or from the node's own dial, and from no other caller") {
   auto me = with_members(start_of(1, 1), 1, {"127.0.0.1", 2});
   identity_checks checks{me, {{peer_id{2}, record_of(2, 5)}}};
-  const auto believes = [&](const link_identity& caller, bool is_inbound, bool is_in_contact) {
-    const auto words = introduce(with_members(caller, 2, {"127.0.0.1", 12}), peer_id{1});
-    const auto out = checks.step(identity_checks::hello_heard{words, is_inbound, 1, is_in_contact});
+  const auto believes = [&](const link_identity& caller, bool is_inbound) {
+    const auto out = checks.step(identity_checks::hello_heard{introduce(caller, peer_id{1}), is_inbound, 1});
     if (!out.former_members)
       CHECK(out.verdicts.at(0).refusal.value().reason == link_refusal::unconfirmed);
-    CHECK(out.moved_by_caller.size() == (out.former_members && !is_in_contact ? 1U : 0U));
-    return me.members.version == 2;
+    return me.members.version > 1;
   };
+  const auto moved = [](const link_identity& caller) { return with_members(caller, 2, {"127.0.0.1", 12}); };
   auto refused_clone = start_of(2, 5);
   refused_clone.start_ids.front() = 999;
-  CHECK_FALSE(believes(start_of(2, 6), true, true));
-  CHECK_FALSE(believes(start_of(3, 1), true, true)); // The clones have added it.
-  CHECK_FALSE(believes(refused_clone, true, false));
-  SUBCASE("the cluster is lost") {
-    CHECK(believes(start_of(2, 6), true, false));
+  CHECK_FALSE(believes(moved(start_of(2, 6)), true));
+  CHECK_FALSE(believes(moved(refused_clone), true));
+  CHECK_FALSE(believes(with_new_member(start_of(4, 1), {"127.0.0.1", 2}, {"127.0.0.1", 4}), true));
+  SUBCASE("the recorded start names them") {
+    CHECK(believes(moved(start_of(2, 5)), true));
   }
-  SUBCASE("the recorded start names it") {
-    CHECK(believes(start_of(2, 5), true, true));
-  }
-  SUBCASE("a start names it that was found at the member's address") {
-    CHECK(believes(start_of(2, 6), false, true));
+  SUBCASE("a start names them that was found at the member's address") {
+    CHECK(believes(moved(start_of(2, 6)), false));
   }
 }
 
-TEST_CASE("a node does not dial a clone's new address while it has a leader, or has just lost one") {
+TEST_CASE("a node never dials an address that only a caller names, with or without a leader") {
   raw_door elsewhere;
+  const endpoint named{"127.0.0.1", elsewhere.port()};
   const auto second = free_address();
-  auto options = options_of(1);
-  options.me = with_members(options.me, 1, second);
-  host one{options};
+  host one{beside(second)};
   one.open({{peer_id{2}, second}}, {{peer_id{2}, record_of(2, 5)}});
-  const auto clone = with_members(start_of(2, 6), 2, {"127.0.0.1", elsewhere.port()});
   for (const auto leader : {peer_id{2}, nobody}) {
-    peer_news news;
-    news.leadership.leader = leader;
-    caf::anon_send(one.door.acceptor, news);
-    caf::anon_send(one.door.acceptor, watch_health{caf::actor_cast<health_listener>(one.listener)});
-    await<inbound_links>(one.listener); // The acceptor has the news.
-    for (int call = 0; call < 3; ++call) {
-      CHECK(call_as(one, clone) == link_refusal::unconfirmed);
-      CHECK_FALSE(elsewhere.is_dialed_within(options.retry_most));
+    set_leader(one, leader);
+    for (int call = 0; call < 5; ++call) {
+      CHECK(call_as(one, with_members(start_of(2, 6), 2, named)) == link_refusal::unconfirmed);
+      CHECK(call_as(one, with_new_member(start_of(4, 1), second, named)) == link_refusal::unconfirmed);
+      CHECK_FALSE(elsewhere.is_dialed_within(one.options.retry_most));
     }
+  }
+}
+
+TEST_CASE("a member that joined while a node was down is dialed once it calls, if the node has its address") {
+  raw_door there;
+  const endpoint fourth{"127.0.0.1", there.port()};
+  const auto second = free_address();
+  host one{beside(second)};
+  SUBCASE("the settings list it") {
+    one.listed[peer_id{4}] = fourth;
+  }
+  SUBCASE("the log has its invitation") {
+    one.options.me.members.members[peer_id{4}] = {.address = to_string(fourth), .ticket_hash = "hash"};
+  }
+  one.open({{peer_id{2}, second}}, {{peer_id{2}, record_of(2, 5)}});
+  CHECK_FALSE(there.is_dialed_within(one.options.retry_most));
+  const auto joined = with_new_member(start_of(4, 1), second, fourth);
+  CHECK(call_as(one, joined) == link_refusal::unconfirmed);
+  const auto end = there.welcome(joined);
+  await_new_member(one);
+  one.await_up(4);
+}
+
+TEST_CASE("a node that has missed a new member asks its linked members, but only without a leader") {
+  raw_door there;
+  const endpoint second{"127.0.0.1", there.port()};
+  const auto fourth = free_address();
+  host one{beside(second)};
+  one.open({{peer_id{2}, second}}, {{peer_id{2}, record_of(2, 5)}});
+  const auto before = there.welcome(with_members(start_of(2, 5), 1, second));
+  one.await_up(2);
+  const auto is_dialed_after_call = [&] {
+    REQUIRE(call_as(one, with_new_member(start_of(4, 1), second, fourth)) == link_refusal::unconfirmed);
+    return there.is_dialed_within(one.options.retry_most / 2);
+  };
+  set_leader(one, peer_id{2});
+  for (int call = 0; call < 10; ++call)
+    CHECK_FALSE(is_dialed_after_call());
+  set_leader(one, nobody);
+  for (const auto until = std::chrono::steady_clock::now() + patience; !is_dialed_after_call();)
+    REQUIRE(std::chrono::steady_clock::now() < until);
+  SUBCASE("the change is real") {
+    const auto after = there.welcome(with_new_member(start_of(2, 5), second, fourth));
+    await_new_member(one);
+  }
+  SUBCASE("clones made it, and the new link stays") {
+    const auto after = there.welcome(with_members(start_of(2, 5), 1, second));
+    one.await_up(2);
+    for (int call = 0; call < 10; ++call)
+      CHECK_FALSE(is_dialed_after_call());
   }
 }

@@ -12,6 +12,21 @@ namespace {
 
 const std::vector<std::string> small{"--segment-size", "1MiB", "--snapshot-log-entries", "500"};
 
+/// Moves a founder to the address of the unused id `place`, and restarts it there.
+void move_founder(growing_cluster& all, std::uint64_t id, std::uint64_t place) {
+  const auto address = to_string(all.node(place).peer);
+  REQUIRE(comes_true([&] { return all.tool(id, {"member", "move", std::to_string(id), address}).end.code == 0; }));
+  all.set(peer_id{id}, "moved", address); // Its entry takes the move's commit to the others.
+  auto flags = all.cluster.flags(all.node(id));
+  flags.insert(flags.end(), {"--listen", address});
+  all.run(id, flags);
+}
+
+void await_remedy(growing_cluster& all, std::uint64_t id) {
+  const auto log = [&] { return contents(all.node(id).log); };
+  REQUIRE_MESSAGE(comes_true([&] { return log().find("member's address in --peers") != std::string::npos; }), log());
+}
+
 } // namespace
 
 TEST_CASE("members: a cluster grows from 1 to 5 nodes and back, and no client of a node that stays sees an error") {
@@ -84,7 +99,7 @@ TEST_CASE("members: a learner that is moved while it is stopped listens at its n
   all.await_all(1);
 }
 
-TEST_CASE("members: a node that was away finds a cluster whose members are all new to it") {
+TEST_CASE("members: a node that was away finds a cluster whose members are all new to it, once --peers has one") {
   growing_cluster all{3, small};
   all.node(3).process.reset();
   for (const std::uint64_t id : {4, 5}) {
@@ -95,10 +110,55 @@ TEST_CASE("members: a node that was away finds a cluster whose members are all n
   for (const auto* id : {"1", "2"})
     REQUIRE(all.ask(4, {"RAFT.NODE", "REMOVE", id}).is_ok());
   REQUIRE(all.ask(4, {"SET", "k", "v"}).is_ok());
-  all.node(5).process.reset(); // Now nobody leads without node 3's vote.
+  for (const std::uint64_t id : {1, 2, 5}) // Now nobody leads without node 3's vote.
+    all.node(id).process.reset();
   all.run(4, all.with_ticket(4));
   all.start(peer_id{3});
+  await_remedy(all, 3);
+  auto longer = all.cluster.flags(all.node(3));
+  *(std::ranges::find(longer, "--peers") + 1) += ",4=" + to_string(all.node(4).peer);
+  all.run(3, longer);
   CHECK(all.get(peer_id{3}, "k") == "v");
+}
+
+TEST_CASE("members: a node that was away follows a leader that has joined meanwhile") {
+  growing_cluster all{3, small};
+  all.node(3).process.reset();
+  all.invite(4, 2);
+  all.run(4, all.with_ticket(4));
+  REQUIRE(comes_true([&] { return all.roles(2).ends_with("4 voter"); }));
+  REQUIRE(comes_true([&] { return all.tool(1, {"transfer", "--to", "4"}).end.code == 0; }));
+  REQUIRE(all.ask(4, {"SET", "k", "v"}).is_ok());
+  all.start(peer_id{3});
+  CHECK(all.get(peer_id{3}, "k") == "v");
+}
+
+TEST_CASE("members: all move one by one, and a node that is down during a move learns of it from another") {
+  growing_cluster all{3, small};
+  all.node(3).process.reset();
+  move_founder(all, 1, 4);
+  all.start(peer_id{3});
+  all.await_all(3);
+  move_founder(all, 2, 5);
+  all.await_all(3);
+  move_founder(all, 3, 6);
+  all.await_all(1);
+  all.node(2).process.reset();
+  all.set(peer_id{3}, "needs", "nodes 1 and 3");
+}
+
+TEST_CASE("members: a node with a ticket that was down while all others moved finds them by --peers") {
+  growing_cluster all{1, small};
+  all.join(2, 1, {"add", "--learner"});
+  all.node(2).process.reset();
+  move_founder(all, 1, 4);
+  all.set(peer_id{1}, "k", "v");
+  all.run(2, all.with_ticket(2));
+  await_remedy(all, 2);
+  all.run(2, all.with_ticket(2, {"--peers", "1=" + to_string(all.node(4).peer) + ",2=" + to_string(all.node(2).peer)}));
+  all.await_all(1);
+  all.run(2, all.with_ticket(2)); // It has recorded the new address.
+  CHECK(comes_true([&] { return all.ask(2, {"GET", "k"}).text == "v"; }));
 }
 
 TEST_CASE("members: a learner serves without a vote, is moved, and is promoted") {
