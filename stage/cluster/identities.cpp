@@ -1,5 +1,6 @@
 #include "stage/cluster/identities.hpp"
 
+#include "actors/link/identity_checks.hpp"
 #include "actors/tls/secrets.hpp"
 #include "messages/text.hpp"
 #include "stage/cluster/world.hpp"
@@ -177,6 +178,13 @@ void stage_identities::receive_clone(peer_id original, peer_id to) {
   auto words = introduce(clone, to);
   words.ticket = at(original).ticket;
   auto& book = of(to).book;
+  auto changed = words;
+  changed.members = at(to).members;
+  ++changed.members.version;
+  auto judging = identity(to);
+  if (identity_checks{judging, book}.step(identity_checks::hello_heard{changed, true}).former_members)
+    world_.runtime().judge().fail("I14: node " + text(to) + " takes its members from a clone of node "
+                                  + text(original));
   if (const auto notice = judge_caller(identity(to), book, words)) {
     book[original] = refused(book[original], words, notice->reason);
     return;

@@ -57,7 +57,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::U30, 6},  known_seed{mutant::U31, 6},      known_seed{mutant::U32, 11},
     known_seed{mutant::U33, 11}, known_seed{mutant::P11, 138},    known_seed{mutant::U12, 2},
     known_seed{mutant::U15, 2},  known_seed{mutant::U16, 11},     known_seed{mutant::U17, 11},
-    known_seed{mutant::U18, 3},  known_seed{mutant::U19, 3},
+    known_seed{mutant::U18, 3},  known_seed{mutant::U19, 3},     known_seed{mutant::U39, 4},
 };
 
 } // namespace troupe

@@ -114,7 +114,8 @@ std::string lasting_fault_for(mutant awake) {
   case mutant::U7: return "way";
   case mutant::U8:
   case mutant::U9:
-  case mutant::U10: return "put-back";
+  case mutant::U10:
+  case mutant::U39: return "put-back";
   case mutant::U11:
   case mutant::U12:
   case mutant::U15:
