@@ -14,6 +14,9 @@ constexpr std::string_view users_unknown =
     "LOADING this node has not heard the cluster's users from a leader yet; until then it admits "
     "only the user default, with the node's own requirepass";
 
+constexpr std::string_view users_late = "BUSY the cluster's users were not confirmed in time, as behind a backlog; "
+                                        "nothing was done, try again later";
+
 constexpr std::string_view debug_disabled =
     "ERR DEBUG command not allowed. If the enable-debug-command option is set to \"local\", you can run it from a "
     "local "
@@ -145,6 +148,8 @@ std::optional<dispatch_result> await_users(const connection_call& c) {
     return deny(c, users_unknown);
   c.note_refusal();
   const auto why = connection.prepared.users_refused.value_or(refusal::no_leader);
+  if (why == refusal::not_ready && connection.node.sentinel.has_master())
+    return deny(c, users_late);
   return deny(
       c,
       refusal_text(why == refusal::busy || why == refusal::stopped ? why : refusal::no_leader, false, connection.node));

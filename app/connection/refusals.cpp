@@ -46,7 +46,8 @@ std::string_view refusal_text(refusal why, bool is_write) {
     return is_write ? "UNCERTAIN the outcome is not known: the write may have been carried out, may yet be, or may be "
                       "lost; read before you write again"
                     : "CLUSTERDOWN the leader was lost before it answered; the read had no effect, try again";
-  case refusal::not_ready: return "CLUSTERDOWN no quorum confirmed the read in time; it had no effect, try again";
+  case refusal::not_ready:
+    return "CLUSTERDOWN no quorum confirmed the read in time, or earlier work held it up; it had no effect, try again";
   case refusal::stopped: return "CLUSTERDOWN this node is stopping; nothing was done, try another node";
   }
   return "ERR refused; nothing was done";
@@ -80,6 +81,8 @@ std::string refusal_text(refusal why, bool is_write, const node_state& node, sto
     return busy_because(why_busy);
   if (why == refusal::no_leader && !node.waits_for.empty())
     return "CLUSTERDOWN the cluster is not founded yet: " + node.waits_for + "; nothing was done";
+  if (why == refusal::no_leader && node.sentinel.has_master())
+    return "CLUSTERDOWN the leader has not accepted it in time; nothing was done, try again in a moment";
   return std::string{refusal_text(why, is_write)};
 }
 

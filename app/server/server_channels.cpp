@@ -7,6 +7,9 @@ namespace {
 
 constexpr std::string_view no_leader_for_long = "CLUSTERDOWN this node has reached no leader for five seconds; a "
                                                 "CONFIG SET may still take effect; try another node";
+constexpr std::string_view confirmation_late = "CLUSTERDOWN a change of subscriptions was not confirmed for five "
+                                               "seconds, as behind a backlog; a CONFIG SET may still take effect; try "
+                                               "again later";
 
 class hub_clients final : public channel_hub::clients {
 public:
@@ -99,7 +102,7 @@ void server::renew_subscriptions() {
 void server::end_subscribers() {
   if (!node_.channels.log().is_idle())
     node_.settings.show(cluster_settings_); // A waiting CONFIG SET is given up.
-  node_.channels.end_all(no_leader_for_long);
+  node_.channels.end_all(node_.sentinel.has_master() ? confirmation_late : no_leader_for_long);
 }
 
 // -- Sentinel --------------------------------------------------------------------------------------------------------

@@ -44,8 +44,10 @@ std::optional<refusal> refusal_in(const resp_reply& reply) {
     return refusal::uncertain;
   if (reply.is_error("BUSY"))
     return refusal::busy;
+  if (reply.is_error("CLUSTERDOWN") && (has("no leader is known") || has("the leader has not accepted")))
+    return refusal::no_leader;
   if (reply.is_error("CLUSTERDOWN"))
-    return has("no leader is known") ? refusal::no_leader : has("no quorum") ? refusal::not_ready : refusal::stopped;
+    return has("no quorum") ? refusal::not_ready : refusal::stopped;
   if (reply.is_error("EXECABORT") || reply.is_error("NOSCRIPT") || has("nothing was done") || has(phrases::not_done))
     return refusal::stopped;
   return std::nullopt;
@@ -131,7 +133,8 @@ void redis_connections::probe(peer_id node) {
       around_.on_answered(read, operation_ledger::start_of(read.store));
     } else if (const auto why = refusal_in(end.reply)) {
       // A node that has started must learn the users from group 0. A shard's own refusal has other words.
-      const bool awaits_users = is_sharded() && *why == refusal::no_leader && starting_.contains(read.at);
+      const bool lacks_users = *why == refusal::no_leader || end.reply.text.starts_with("BUSY the cluster's users");
+      const bool awaits_users = is_sharded() && lacks_users && starting_.contains(read.at);
       if (!awaits_users)
         around_.on_refused(read, *why);
     }

@@ -119,6 +119,12 @@ TEST_CASE("channels: names beyond the limits are refused, and their room returns
 
 TEST_CASE("channels: a subscription that no leader confirms ends with an error") {
   studio node;
+  std::string error = "-CLUSTERDOWN this node has reached no leader";
+  SUBCASE("no leader is known") {}
+  SUBCASE("the leader is known") {
+    node.leads(false);
+    error = "-CLUSTERDOWN a change of subscriptions was not confirmed";
+  }
   node.says(node.client, "CONFIG SET notify-keyspace-events KA\r\n");
   const auto other = node.client_comes();
   node.says(other, "SUBSCRIBE news\r\n");
@@ -129,7 +135,7 @@ TEST_CASE("channels: a subscription that no leader confirms ends with an error")
     node.wakes();
   }
   for (const auto id : {node.client, other}) {
-    CHECK(node.hears(id).starts_with("-CLUSTERDOWN this node has reached no leader"));
+    CHECK(node.hears(id).starts_with(error));
     CHECK(node.connections.at(id).is_shut);
   }
   CHECK(node.core.node().settings.value_of("notify-keyspace-events").empty());

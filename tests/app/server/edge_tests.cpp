@@ -132,6 +132,24 @@ TEST_CASE("A node that has missed a change of the users serves nobody by the old
     CHECK(replies.starts_with("-CLUSTERDOWN"));
     CHECK(replies.ends_with("+PONG\r\n"));
   }
+  SUBCASE("the leader is known, and its answer waits behind a backlog") {
+    node.leads(false);
+    node.apply_elsewhere(users::set_user_entry("u", std::vector<std::string>{"-set"}));
+    const auto refused_for = [&](refusal why) {
+      node.says(client, "SET k 2\r\n");
+      node.turn_ends();
+      while (node.answered < node.batches.rbegin()->first) {
+        REQUIRE(node.batches.at(++node.answered).what == operation::query);
+        node.refuses(node.answered, why);
+      }
+      return node.hears(client);
+    };
+    CHECK(refused_for(refusal::not_ready).starts_with("-BUSY the cluster's users were not confirmed"));
+    CHECK(refused_for(refusal::no_leader).starts_with("-CLUSTERDOWN the leader has not accepted it"));
+    node.step(event::leader_changed{nobody});
+    CHECK(refused_for(refusal::not_ready).starts_with("-CLUSTERDOWN no leader is known"));
+    CHECK(node.asks(client, "SET k 2\r\n").starts_with("-NOPERM"));
+  }
   SUBCASE("a WATCH that is refused for that aborts its transaction") {
     node.says(client, "WATCH k\r\n");
     node.turn_ends();
