@@ -42,6 +42,7 @@ public:
   bool believes(peer_id from, peer_id to);
   /// A clone of the running node `original` has booted at another address, and dials `to`. Nobody dials the clone.
   /// Does nothing unless both are alive. If `to` records the clone, I14 fails at the original's next message.
+  /// I14 fails at once if `to` would take newer members from the clone.
   void receive_clone(peer_id original, peer_id to);
 
   /// The node must be alive.
