@@ -23,12 +23,14 @@
 #include "troupe/node_port.hpp"
 #include "troupe/replicated_machine.hpp"
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
 #include <mutex>
 #include <optional>
 #include <random>
+#include <tuple>
 #include <utility>
 
 namespace troupe {
@@ -111,6 +113,21 @@ node_config with_shards(node_config config, const sharding::setup& shards) {
   return config;
 }
 
+/// Puts each limit into the range in which it works. `require_sound` refuses those that stay outside.
+node_config with_working_limits(node_config config) {
+  config.options = capped(std::move(config.options));
+  config.reads.max_age = std::min(config.reads.max_age, longest_setting);
+  auto& gather = config.gather;
+  for (auto* bytes : {&gather.waiting_bytes, &gather.unanswered_bytes, &gather.lot_answer_bytes, &gather.answer_bytes})
+    *bytes = std::min(*bytes, highest_setting);
+  constexpr std::size_t short_operation_bytes = 64;
+  if (gather.waiting_bytes > 0)
+    gather.waiting_bytes = std::max(gather.waiting_bytes, short_operation_bytes);
+  if (gather.unanswered_bytes > operation_cost_bytes)
+    gather.unanswered_bytes = std::max(gather.unanswered_bytes, operation_cost_bytes + short_operation_bytes);
+  return config;
+}
+
 void require_sound(const node_config& config) {
   require(config.id != nobody, "id is 0, which is nobody; a node's id is from 1");
   require(config.peers.contains(config.id) || !config.ticket.empty(),
@@ -131,15 +148,17 @@ void require_sound(const node_config& config) {
           "segment_bytes (" + std::to_string(config.segment_bytes) + ") must be from 4 KiB to 1 GiB");
   if (const auto words = validate(config.options); !words.empty())
     throw std::invalid_argument{"node_config: options: " + words};
-  // A frame of a link holds 64 MiB; a request or a batch, and what goes with it, must fit in one.
-  constexpr auto largest_message = std::size_t{32} << 20;
   const auto& limits = config.options.limits;
-  require(limits.request_bytes <= largest_message && limits.proposal_bytes <= largest_message,
-          "options.limits.request_bytes and proposal_bytes must be at most 32 MiB");
+  require(limits.request_bytes <= largest_message_bytes, "options.limits.request_bytes must be from 1 to 32 MiB");
+  require(limits.proposal_bytes <= largest_message_bytes, "options.limits.proposal_bytes must be from 1 to 32 MiB");
   const auto& gather = config.gather;
-  require(gather.lot_bytes > 0 && gather.waiting_bytes > 0 && gather.unanswered_bytes > operation_cost_bytes
-              && gather.lot_answer_bytes > 0 && gather.answer_bytes > 0,
-          "gather has a bound so small that nothing could ever pass");
+  for (const auto& [bytes, name, least] : {std::tuple{gather.lot_bytes, "lot_bytes", std::size_t{1}},
+                                           {gather.waiting_bytes, "waiting_bytes", 1},
+                                           {gather.unanswered_bytes, "unanswered_bytes", operation_cost_bytes + 1},
+                                           {gather.lot_answer_bytes, "lot_answer_bytes", 1},
+                                           {gather.answer_bytes, "answer_bytes", 1}})
+    require(bytes >= least,
+            std::string{"gather."} + name + " must be at least " + std::to_string(least) + ": nothing could ever pass");
   require(config.gather.lot_bytes <= limits.proposal_bytes,
           "gather.lot_bytes (" + std::to_string(config.gather.lot_bytes)
               + ") must be at most options.limits.proposal_bytes (" + std::to_string(limits.proposal_bytes)
@@ -158,7 +177,7 @@ void set_levels(node_options& options, const node_config& config, const state_ma
   const auto known = shards != nullptr ? shards->factory->highest_program_version() : of_machine;
   require(known >= of_machine, "the shard_factory must know the state machine's highest program version");
   const auto version = std::min(known, config.max_program_version);
-  require(version >= 1, "max_program_version or highest_program_version is 0; versions count from 1");
+  require(version >= 1, "max_program_version and highest_program_version must be at least 1");
   const bool has_monitors = machine != nullptr && version == known && typed_parts::has_monitors(*machine);
   const bool is_named = config.max_feature_level != 0;
   const auto most = is_named ? std::max(config.max_feature_level, least) : highest_feature_level;
@@ -255,7 +274,7 @@ node_config node_config::of(std::uint64_t id, std::string directory, const std::
 }
 
 node_config for_start(node_config config) try {
-  config = with_ticket(std::move(config));
+  config = with_working_limits(with_ticket(std::move(config)));
   auto& [certificate, key, ca, crl] = config.certificates;
   for (auto* path : {&config.data_directory, &certificate, &key, &ca, &crl})
     if (!path->empty())

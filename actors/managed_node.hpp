@@ -12,7 +12,7 @@
 
 namespace troupe {
 
-/// Returns `config` with what its ticket says, and with absolute paths, which also hold after a `chdir`.
+/// Returns `config` with what its ticket says, capped limits, and absolute paths, which also hold after a `chdir`.
 /// Throws as the constructor of `node` does.
 [[nodiscard]] node_config for_start(node_config config);
 

@@ -1,13 +1,16 @@
 #include "actors/peer/validate.hpp"
 
+#include <algorithm>
 #include <chrono>
+#include <tuple>
 
 namespace troupe {
 
 namespace {
 
 std::string in_words(duration span) {
-  return std::to_string(std::chrono::duration_cast<std::chrono::microseconds>(span).count()) + " us";
+  constexpr std::chrono::microseconds unit{1};
+  return span % unit == duration::zero() ? std::to_string(span / unit) + " us" : std::to_string(span.count()) + " ns";
 }
 
 std::string must_be(const char* name, duration value, const char* relation, const char* other, duration than) {
@@ -17,7 +20,32 @@ std::string must_be(const char* name, duration value, const char* relation, cons
 
 } // namespace
 
-std::string validate(const peer_options& options) {
+peer_options capped(peer_options options) {
+  auto& times = options.times;
+  for (auto* span : {&times.election_timeout_max, &times.commit_notice, &times.spare_interval, &times.read_lease,
+                     &options.client_deadline, &options.evaluation_limit})
+    *span = std::min(*span, longest_setting);
+  times.election_timeout_min = std::min(times.election_timeout_min, longest_setting - duration{1});
+  // An endless heartbeat would cause elections, so it counts as a long one that fits.
+  for (auto* beat : {&times.heartbeat, &times.idle_heartbeat})
+    *beat = *beat > longest_setting ? times.election_timeout_min / 3
+                                    : std::clamp(*beat, -longest_setting, longest_setting / 3);
+
+  auto& limits = options.limits;
+  auto& snapshots = options.snapshots;
+  for (auto* count :
+       {&limits.uncommitted_bytes, &limits.request_bytes, &limits.request_entries, &limits.in_flight_bytes,
+        &limits.in_flight_entries, &limits.in_flight_requests, &limits.log_window_bytes, &limits.apply_backlog_bytes,
+        &limits.proposal_bytes, &limits.waiting_reads, &limits.waiting_read_bytes, &limits.forwarded_bytes,
+        &options.state_hash_entries, &options.effect_bytes, &options.evaluation_piece_bytes})
+    *count = std::min(*count, highest_setting);
+  limits.snapshot_piece_bytes = std::min(limits.snapshot_piece_bytes, largest_message_bytes);
+  snapshots.ratio_percent = std::min<std::size_t>(snapshots.ratio_percent, UINT32_MAX); // It multiplies a size.
+  return options;
+}
+
+std::string validate(const peer_options& given) {
+  const auto options = capped(given);
   const auto& times = options.times;
   const auto& limits = options.limits;
   constexpr auto none = duration::zero();
@@ -42,23 +70,28 @@ std::string validate(const peer_options& options) {
     return must_be("times.read_lease", times.read_lease, "at most", "longest_read_lease", longest_read_lease);
   if (options.client_deadline <= none)
     return must_be("client_deadline", options.client_deadline, "more than", "nothing", none);
-  if (options.evaluation_piece_bytes == 0)
-    return "evaluation_piece_bytes must be more than 0";
   if (options.evaluation_limit <= none)
     return must_be("evaluation_limit", options.evaluation_limit, "more than", "nothing", none);
-  if (limits.request_bytes == 0 || limits.request_entries == 0 || limits.in_flight_bytes == 0
-      || limits.in_flight_entries == 0 || limits.in_flight_requests == 0)
-    return "limits.request_* and limits.in_flight_* must be at least 1: nothing could ever be replicated";
-  if (limits.uncommitted_bytes == 0 || limits.proposal_bytes == 0 || limits.apply_backlog_bytes == 0
-      || limits.waiting_reads == 0 || limits.waiting_read_bytes == 0 || limits.forwarded_bytes == 0)
-    return "limits.uncommitted_bytes, proposal_bytes, apply_backlog_bytes, waiting_reads, waiting_read_bytes and "
-           "forwarded_bytes must be at least 1: no client could ever be served";
-  if (limits.snapshot_piece_bytes == 0)
-    return "limits.snapshot_piece_bytes must be at least 1: no snapshot could ever be sent";
-  if (options.effect_bytes == 0)
-    return "effect_bytes must be at least 1: no command could ever be taken";
-  if (options.snapshots.kept == 0)
-    return "snapshots.kept must be at least 1: nothing would stand for what the log forgets";
+  constexpr auto no_replication = "nothing could ever be replicated";
+  constexpr auto no_service = "no client could ever be served";
+  for (const auto& [count, name, otherwise] :
+       {std::tuple{limits.request_bytes, "limits.request_bytes", no_replication},
+        {limits.request_entries, "limits.request_entries", no_replication},
+        {limits.in_flight_bytes, "limits.in_flight_bytes", no_replication},
+        {limits.in_flight_entries, "limits.in_flight_entries", no_replication},
+        {limits.in_flight_requests, "limits.in_flight_requests", no_replication},
+        {limits.uncommitted_bytes, "limits.uncommitted_bytes", no_service},
+        {limits.proposal_bytes, "limits.proposal_bytes", no_service},
+        {limits.apply_backlog_bytes, "limits.apply_backlog_bytes", no_service},
+        {limits.waiting_reads, "limits.waiting_reads", no_service},
+        {limits.waiting_read_bytes, "limits.waiting_read_bytes", no_service},
+        {limits.forwarded_bytes, "limits.forwarded_bytes", no_service},
+        {limits.snapshot_piece_bytes, "limits.snapshot_piece_bytes", "no snapshot could ever be sent"},
+        {options.effect_bytes, "effect_bytes", no_service},
+        {options.evaluation_piece_bytes, "evaluation_piece_bytes", "no long result could ever be sent"},
+        {options.snapshots.kept, "snapshots.kept", "nothing would stand for what the log forgets"}})
+    if (count == 0)
+      return std::string{name} + " must be at least 1: " + otherwise;
   return {};
 }
 

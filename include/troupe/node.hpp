@@ -68,7 +68,7 @@ struct node_config;
 /// See `node_config::http`.
 using observer_maker = std::function<std::shared_ptr<node_observer>(const node_config&)>;
 
-/// A node's identity, addresses and settings.
+/// A node's identity, addresses and settings. A duration above a year counts as a year.
 struct node_config {
   /// Which of `peers` this is; from 1.
   peer_id id;
@@ -88,7 +88,7 @@ struct node_config {
   std::size_t segment_bytes = std::size_t{64} << 20;
   /// Timing and bounds. The seed is drawn anew at each start.
   peer_options options = {};
-  /// Bounds of what waits between `submit` and the peer.
+  /// Bounds of what waits between `submit` and the peer. A node always has room for 64 bytes.
   gather_limits gather = {};
   /// Called when the node cannot go on. If empty, the reason goes to stderr and the process exits at once with code 1,
   /// without destructors.

@@ -1,5 +1,6 @@
 /// \file
 /// How a peer is timed and bounded. Every bound is here, with its unit.
+/// A duration above a year counts as a year. Such a heartbeat counts as a third of `election_timeout_min`.
 #pragma once
 
 #include "troupe/types.hpp"
@@ -50,8 +51,8 @@ struct bounds {
   std::size_t in_flight_bytes = std::size_t{8} << 20;
   std::size_t in_flight_entries = 65536;
   std::size_t in_flight_requests = 64;
-  /// The largest snapshot piece sent to a follower. Pieces are smaller on slow links. They count as bytes and
-  /// requests in flight.
+  /// The largest snapshot piece sent to a follower, and at most 32 MiB. Pieces are smaller on slow links. They count
+  /// as bytes and requests in flight.
   std::size_t snapshot_piece_bytes = std::size_t{1} << 20;
   /// The newest part of the log that a peer keeps in memory; older entries are read back from disk.
   std::size_t log_window_bytes = std::size_t{64} << 20;

@@ -25,12 +25,13 @@ void require_argument(bool holds, const std::string& otherwise) {
     throw std::invalid_argument{"scripted_cluster: " + otherwise};
 }
 
-const scripted_options& validated(const scripted_options& given) {
+scripted_options validated(scripted_options given) {
   require_argument(given.peers >= 1 && given.peers <= 9, "`peers` must be from 1 to 9");
   const auto mistake = validate(given.options);
   require_argument(mistake.empty(), mistake);
   if (on_failed_assertion != nullptr)
     throw std::logic_error{"scripted_cluster: another simulated cluster exists. Destroy it first"};
+  given.options = capped(std::move(given.options));
   return given;
 }
 
@@ -39,8 +40,7 @@ const scripted_options& validated(const scripted_options& given) {
 /// Waits for the hosts, and reports their failures.
 class scripted_cluster::impl : public scripted_hosts {
 public:
-  impl(factory make, const scripted_options& given)
-      : scripted_hosts{std::move(make), validated(given)}, options_{given} {
+  impl(factory make, const scripted_options& given) : scripted_hosts{std::move(make), given}, options_{given} {
     run([&] {
       for (const auto id : ids())
         start(id);
@@ -105,7 +105,8 @@ private:
     for (int left = timeouts * polls_per_timeout; !holds(); --left) {
       if (left == 0)
         return false;
-      sleep(options_.options.times.election_timeout_max / polls_per_timeout);
+      const auto& times = options_.options.times;
+      sleep(std::min(times.election_timeout_max / polls_per_timeout, times.election_timeout_min));
     }
     return true;
   }
@@ -132,17 +133,17 @@ private:
 
 scripted_cluster::scripted_cluster(machine_factory factory, const scripted_options& options) {
   const logger_guard guard;
-  impl_ = std::make_unique<impl>(std::move(factory), options);
+  impl_ = std::make_unique<impl>(std::move(factory), validated(options));
 }
 
 scripted_cluster::scripted_cluster(service_factory factory, const scripted_options& options) {
   const logger_guard guard;
-  impl_ = std::make_unique<impl>(std::move(factory), options);
+  impl_ = std::make_unique<impl>(std::move(factory), validated(options));
 }
 
 scripted_cluster::scripted_cluster(const scripted_options& options, batch_service_factory factory) {
   const logger_guard guard;
-  impl_ = std::make_unique<impl>(std::move(factory), options);
+  impl_ = std::make_unique<impl>(std::move(factory), validated(options));
 }
 
 scripted_cluster::~scripted_cluster() = default;

@@ -175,6 +175,13 @@ TEST_CASE("A scripted cluster reports a handler's exception, even if it cannot w
   CHECK(cluster.report().find("cannot write no-such-folder/run.html: No such") != std::string::npos);
 }
 
+TEST_CASE("A scripted cluster serves with an endless deadline") {
+  scripted_options patient;
+  patient.options.client_deadline = duration::max();
+  replicated_cluster<total> cluster{patient};
+  CHECK((cluster.request(2) == 2));
+}
+
 TEST_CASE("A scripted cluster refuses mistakes, and goes on") {
   CHECK_THROWS_AS(replicated_cluster<total>({.peers = 0}), std::invalid_argument);
   scripted_options slow;
