@@ -539,6 +539,7 @@ peer_state peer_core::describe(instant now) const {
   told.leader = state_.leader;
   told.commit = state_.commit;
   told.applied = feed_.applied_index();
+  told.is_loading_snapshot = feed_.is_loading_snapshot();
   told.last = state_.log.last_index();
   told.last_term = state_.log.last_position().term;
   const auto& runs = state_.log.runs();

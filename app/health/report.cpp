@@ -27,6 +27,8 @@ report readiness_of(const report_source& node, const peer_state& peer) {
     return {report::ok,
             lacks_disk_space(peer) ? "ready, but this node's disk " + std::string{in_words(peer.full_disk_cause)}
                                    : "ready"};
+  if (!node.why_behind.empty())
+    return {report::undecided, "not ready: " + node.why_behind};
   if (peer.applied < peer.commit && (peer.is_leader || peer.apply_wait >= longest_apply_wait))
     return {report::undecided,
             "not ready: this node has " + std::to_string(peer.commit - peer.applied) + " committed entries to apply"};
@@ -68,6 +70,19 @@ report report_on(report_subject subject, const report_source& node) {
 }
 
 } // namespace
+
+std::string why_not_up_to_date(const peer_state& peer, duration most_silence) {
+  if (peer.is_loading_snapshot)
+    return "this node is loading a snapshot";
+  if (peer.apply_wait >= longest_apply_wait)
+    return "this node has " + std::to_string(peer.commit - peer.applied)
+        + " committed entries to apply, and one has waited " + std::to_string(peer.apply_wait / std::chrono::seconds{1})
+        + " s";
+  if (peer.leader_heard_ago.value_or(duration::max()) < most_silence)
+    return {};
+  return peer.is_leader ? "no quorum has confirmed this leader lately"
+                        : "no recent heartbeat shows that this node has all committed entries";
+}
 
 std::vector<report> make_reports(const report_source& node, std::span<const report_request> requests) {
   std::map<report_subject, report> made; // Each is made once, however many want it.

@@ -64,12 +64,17 @@ struct report_source {
   std::function<std::string()> metrics;
   /// Returns nothing if the request is allowed. Probes always are.
   std::function<std::optional<report>(const report_request&)> refusal_of;
+  std::string why_behind = {}; ///< An embedded node's reason against `can_read`: see `why_not_up_to_date`.
 };
 
-/// A node that has more committed entries to apply is not ready.
+/// A server whose reads wait behind a long script is ready only with at most so many committed entries to apply.
 inline constexpr std::uint64_t most_unapplied = 1000;
-/// Nor is an embedded node at which one of them has waited this long. /readyz waits as long for a server's read.
+/// An embedded node is not ready once a committed entry has waited this long. /readyz waits as long for a server's
+/// read.
 inline constexpr duration longest_apply_wait = std::chrono::seconds{2};
+
+/// Returns why an embedded node is not ready; empty if it is up to date. It may go `most_silence` without a leader.
+[[nodiscard]] std::string why_not_up_to_date(const peer_state& peer, duration most_silence);
 
 /// Returns one report for each request.
 [[nodiscard]] std::vector<report> make_reports(const report_source& node, std::span<const report_request> requests);

@@ -228,6 +228,8 @@ struct peer_state {
   std::vector<peer_id> rolled_back = {};
   /// How long ago its state machine or service last finished entries. Unlike `applied`, it follows each command.
   duration last_apply_ago = {};
+  /// Its state machine or service has not finished loading a snapshot, be it after a start or from the leader.
+  bool is_loading_snapshot = false;
 };
 
 /// Who leads, as one node knows it. A node that is cut off learns late that it leads no more. So this is no lock.

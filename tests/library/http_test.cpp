@@ -1,4 +1,5 @@
 // troupe::http within a process. tests/examples/upgrade_test.py has the rest.
+#include "tests/embedding/durable_hosts.hpp"
 #include "tests/hosts/network.hpp"
 #include "tests/library/jobs.hpp"
 #include "tests/library/nodes.hpp"
@@ -32,6 +33,42 @@ TEST_CASE("An embedded node's HTTP port asks for its password, and closes with t
   CHECK(code_of("/livez", "") == "closed");
   address = "nowhere";
   CHECK_THROWS_AS(one.start(0), std::invalid_argument);
+}
+
+TEST_CASE("An embedded node is ready however many entries wait, but not if one waits long or a snapshot loads") {
+  durable::hosts<1> one;
+  const auto address = free_addresses(1).front();
+  one.configs[0].http = serve_http(address);
+  one.configs[0].options.times.election_timeout_min = 300ms;
+  const auto replies = [&](const std::string& words) {
+    return http_get(address, "/readyz").find("\r\n\r\n" + words) != std::string::npos;
+  };
+  one.open(0);
+  auto& peer = *one.owners[0];
+  REQUIRE(peer.wait_for_leader(patience) == peer_id{1});
+  const auto with_backlog = [&](std::size_t count, const std::function<bool()>& look) {
+    const auto end = peer.state().last + count;
+    caf::anon_send(peer.starter(), start_all{std::vector(count, shared_bytes{"x"})});
+    REQUIRE(eventually([&] { return peer.state().commit >= end; }));
+    const bool seen = look();
+    for (std::size_t i = 0; i < count; ++i)
+      one.next(0);
+    REQUIRE(eventually([&] { return peer.state().applied >= end; }));
+    return seen;
+  };
+  CHECK(eventually([&] { return with_backlog(4000, [&] { return replies("ready"); }); }));
+  CHECK(with_backlog(1, [&] { return eventually([&] { return replies("not ready: this node has 1 committed"); }); }));
+
+  const auto index = peer.state().applied;
+  peer.snapshot(index, "state");
+  REQUIRE(eventually([&] { return peer.state().snapshot == index; }));
+  CHECK(replies("ready"));
+  one.owners[0].reset();
+  one.open(0);
+  REQUIRE(one.owners[0]->wait_for_leader(patience) == peer_id{1});
+  CHECK(replies("not ready: this node is loading a snapshot"));
+  CHECK(one.next(0).starts_with("snapshot"));
+  CHECK(eventually([&] { return replies("ready"); }));
 }
 
 TEST_CASE("An embedded node that requires TLS serves other hosts only its probes in plain text") {

@@ -44,7 +44,7 @@ void apply_feed::apply(std::vector<entry_batch> batches) {
 void apply_feed::install(const snapshot_mark& what) {
   TROUPE_ASSERT(fed_ <= what.at.index, "a state machine never goes back",
                 "a state at entry " + text(what.at.index) + " is to follow entry " + text(fed_));
-  fed_ = what.at.index;
+  fed_ = installed_ = what.at.index;
   backlog_.push_back({fed_});
   requests_.lose_to_snapshot(fed_);
   peer_.emit(load_snapshot{what});

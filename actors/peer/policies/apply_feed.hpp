@@ -24,6 +24,7 @@ public:
 
   [[nodiscard]] log_index fed_index() const { return fed_; }
   [[nodiscard]] log_index applied_index() const { return applied_; }
+  [[nodiscard]] bool is_loading_snapshot() const { return applied_ < installed_; }
   /// Returns the highest index that a service can have received. It gets one portion at a time, and the applier
   /// reports each before it delivers the next. So that report is here before an offer about the next portion is.
   [[nodiscard]] log_index delivered_index() const { return backlog_.empty() ? applied_ : backlog_.front().last; }
@@ -44,6 +45,7 @@ private:
   const raft_log& log_ = peer_.state.log;
   log_index fed_;
   log_index applied_;
+  log_index installed_; ///< Of the last snapshot that the applier has got.
   std::deque<portion> backlog_;
   std::size_t backlog_bytes_ = 0;
   std::uint64_t ticket_ = 0;
