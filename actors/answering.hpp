@@ -2,6 +2,7 @@
 /// How actors send what their cores return.
 #pragma once
 
+#include "actors/loop/held_handles.hpp"
 #include "actors/peer/message_log.hpp"
 #include "messages/protocol.hpp"
 
@@ -9,6 +10,8 @@ namespace troupe {
 
 struct actor_mailbox {
   caf::actor handle;
+
+  ~actor_mailbox() { hold_for_turn(handle); }
 };
 
 [[nodiscard]] caf::actor untyped(const auto& handle) {

@@ -352,8 +352,8 @@ struct node::inside {
         shard_count{shards_in_name(config.cluster)}, started_with{config} {
     caf::anon_send(peer, keep_operations{.for_first_leader = true, .for_later_leaders = typed != nullptr});
     if (has_agenda) {
-      courier = spawn_courier(system, peer, config.options.client_deadline);
-      relay = spawn_effect_relay(system, peer, config.options.effect_bytes);
+      courier = spawn_courier(system, peer, config.options.client_deadline, placement::io);
+      relay = spawn_effect_relay(system, peer, config.options.effect_bytes, placement::io);
     }
     if (observer)
       observer->attach(system, running);

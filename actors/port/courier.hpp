@@ -4,6 +4,7 @@
 
 #include "actors/peer/handles.hpp"
 #include "troupe/node_port.hpp"
+#include "troupe/peer.hpp"
 
 namespace troupe {
 
@@ -15,8 +16,9 @@ struct effect_receiver {
   };
 };
 
-/// Spawns a courier on CAF's scheduler. It ends with `peer`. A request without a reply fails after `timeout`.
-[[nodiscard]] caf::actor spawn_courier(caf::actor_system& system, const governed_peer& peer, duration timeout);
+/// Spawns a courier. It ends with `peer`. A request without a reply fails after `timeout`.
+[[nodiscard]] caf::actor spawn_courier(caf::actor_system& system, const governed_peer& peer, duration timeout,
+                                       placement where = placement::scheduled);
 
 } // namespace troupe
 

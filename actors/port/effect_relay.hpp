@@ -8,9 +8,9 @@
 
 namespace troupe {
 
-/// Spawns a relay on CAF's scheduler. It ends with `peer`. Each `effect_receiver` that it receives adds a watcher.
+/// Spawns a relay. It ends with `peer`. Each `effect_receiver` that it receives adds a watcher.
 /// About `most_bytes` of effects may wait for each.
 [[nodiscard]] caf::actor spawn_effect_relay(caf::actor_system& system, const governed_peer& peer,
-                                            std::size_t most_bytes);
+                                            std::size_t most_bytes, placement where = placement::scheduled);
 
 } // namespace troupe

@@ -25,6 +25,7 @@ namespace troupe {
 
 /// Owns a Raft peer with its log on disk and its links to the other hosts. `make` returns one.
 /// Any thread may call its members. An event-based actor must not call those that wait.
+/// An actor may own it, even its service: `make` and the destructor block, but need no free worker of CAF.
 /// A service that blocks may call `start` and `state`, because they never wait for the service.
 class durable_peer {
 public:

@@ -120,7 +120,8 @@ struct node_config {
 };
 
 /// A running node. All members may be called from any thread, but not from the state machine and not from a callback.
-/// So may the constructor and the destructor. "In your process" in docs/develop/nodes.md covers signals and `fork`.
+/// So may the constructor and the destructor. These and `stop` need no free worker of CAF, so an actor may own a node.
+/// "In your process" in docs/develop/nodes.md has more on that, and covers signals and `fork`.
 ///
 /// Logs warnings to stderr by default (see logging.hpp). One thread runs sockets, Raft and the state machine; a second
 /// takes over during long commands. Two threads use the disk, and one records peers' identities. CAF adds two workers,
