@@ -13,9 +13,9 @@
 namespace troupe {
 
 /// Progress may show only between calls, so a call should end soon. It should also be large, because a state machine
-/// may pay for each call. So the size begins at 1, and doubles while a call takes under an eighth of `limit`.
+/// may pay for each call. So the size begins at 1, and doubles while a call takes under a quarter of `limit`.
 ///
-/// For example, with a limit of 5 s and commands of 50 ms, the calls get 1, 2, 4, 8, 16, 8, 16, ... commands.
+/// For example, with a limit of 5 s and commands of 50 ms, the calls get 1, 2, 4, 8, 16, 32, 16, 32, ... commands.
 /// A smaller call gains nothing if each call syncs for 0.7 s. So the size also doubles while that hardly costs time.
 class call_size {
 public:
@@ -51,24 +51,23 @@ private:
   static constexpr auto pause = std::chrono::milliseconds{100};
 
   [[nodiscard]] std::size_t size_after_last() const {
-    const auto goal = limit_ / 8;
+    const auto goal = limit_ / 4;
     const auto [count, took] = last_;
     if (took < goal) { // A call that was not full keeps the size, as far as that many items would be quick, too.
       const auto fitting = std::min(static_cast<std::size_t>(goal / took), most_at_once) * count;
       return std::max(2 * count, std::min(size_, fitting));
     }
-    if (count > 1 && !is_cost_per_call())
-      return count / 2;
-    return took < (limit_ - goal) / 2 ? 2 * count : count; // The doubled call may take twice as long after all.
+    if (has_time_grown())
+      return std::max<std::size_t>(count / 2, 1);
+    return took < limit_ / 16 * 7 ? 2 * count : count; // The doubled call may take twice as long after all.
   }
 
-  /// Returns whether two calls of different sizes took about as long. With twice the items, that is within 41 %.
-  [[nodiscard]] bool is_cost_per_call() const {
-    const auto spread = [](auto a, auto b) {
-      return static_cast<double>(std::max(a, b)) / static_cast<double>(std::min(a, b));
-    };
-    return other_.count > 0
-        && spread(last_.took.count(), other_.took.count()) < std::sqrt(spread(last_.count, other_.count));
+  /// Returns whether the larger of two calls took clearly longer. With twice the items, that is 41 % longer.
+  [[nodiscard]] bool has_time_grown() const {
+    const auto& [small, large] = std::minmax(last_, other_, [](auto a, auto b) { return a.count < b.count; });
+    const auto ratio = [](auto a, auto b) { return static_cast<double>(a) / static_cast<double>(b); };
+    return small.count > 0
+        && ratio(large.took.count(), small.took.count()) >= std::sqrt(ratio(large.count, small.count));
   }
 
   duration limit_;

@@ -66,12 +66,15 @@ void peer_core::pass_on(raft_output& out) {
 peer_output peer_core::finish_step() {
   if (session_.exists() && session_start_.present() != session_start::phase::numbered)
     start_session();
+  if (state_.leader != nobody && !raft_.is_leader() && applier_watch_.is_due())
+    watch_applier(peer_.now - std::min(timer_due_, peer_.now));
   raft_.trim_unneeded_log(feed_.applied_index());
   session_.send();
   if (const auto entry = agenda_.advance())
     agenda_.note_proposed(!run_raft(raft_event::propose{*entry}).refused);
   advance_evaluations();
   applier_watch_.admit_requests();
+  feed_.note_reads();
   if (raft_.is_leader() && raft_.leadership()->wants_flush() && !std::exchange(is_flush_due_, true))
     peer_.emit(raft_event::flush{});
   latencies_.note_log(raft_.is_leader(), state_.log.last_index(), state_.commit, peer_.now);
@@ -112,7 +115,9 @@ void peer_core::handle(const deadline_due& timer) {
     return;
   const auto due = std::exchange(timer_due_, instant::max());
   run_raft(raft_event::tick{due});
-  watch_applier(std::max(peer_.now - due, duration::zero()));
+  const auto late = std::max(peer_.now - due, duration::zero());
+  watch_evaluations(late);
+  watch_applier(late);
   report_evaluation(); // It may postpone the deadlines below.
   requests_.tick();
   session_.tick();
@@ -444,10 +449,13 @@ void peer_core::handle(const kill_evaluation& order) {
 }
 
 // A node whose applier is stuck answers nobody.
-void peer_core::watch_applier(duration late) {
+void peer_core::watch_evaluations(duration late) {
   evaluations_.tick(late);
   if (evaluations_.is_stuck() && raft_.is_leader() && !raft_.is_handing_over())
     run_raft(hand_over{nobody, handover_reason::evaluation_stuck});
+}
+
+void peer_core::watch_applier(duration late) {
   const auto better = applier_watch_.tick(evaluations_.is_running(), late);
   if (better != nobody && run_raft(hand_over{nobody, handover_reason::apply_behind}).why_not.empty())
     peer_.log(fact::weight::warn, "event=apply_behind follower=", better,

@@ -144,6 +144,7 @@ private:
   void propose_due_hash();
   void handle(evaluation_begun event) { evaluations_.handle(event); }
   void handle(entries_evaluated&& result) { evaluations_.handle(std::move(result)); }
+  void watch_evaluations(duration late);
   void watch_applier(duration late);
   void report_evaluation();
   void advance_evaluations();

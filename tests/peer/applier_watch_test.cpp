@@ -142,13 +142,22 @@ TEST_CASE_FIXTURE(watched_leader, "A leader whose query hangs hands over, and wr
     appliers[2] = hangs_at(0); // That is how a follower reports its own hang.
     const auto after = run(1min).value();
     CHECK(after >= 5s);
-    CHECK(after <= 6s);
+    CHECK(after <= 7s);
     CHECK(leader.says<timeout_now>().about.to == peer_id{3});
   }
   SUBCASE("not if all others hang, too") {
     appliers[2] = appliers[3] = hangs_at(0);
     CHECK_FALSE(run(1min));
     CHECK(warnings() == 1);
+  }
+  SUBCASE("not if all are in one long handler, which the followers begin later and end sooner") {
+    REQUIRE_FALSE(run(6s));
+    appliers[2] = appliers[3] = hangs_at(0);
+    REQUIRE_FALSE(run(2s));
+    appliers[2] = appliers[3] = lags_by(0);
+    REQUIRE_FALSE(run(500ms));
+    watch.handle({.answers_probe = true});
+    CHECK_FALSE(run(1min));
   }
   SUBCASE("not while a long queue of queries moves") {
     answers_queries = true;
@@ -162,7 +171,7 @@ TEST_CASE_FIXTURE(watched_leader, "Entries that need no service hide no hang of 
   hang_in_query();
   REQUIRE_FALSE(run(1s));
   is_idle = false;
-  CHECK(run(1min).value() <= 5s);
+  CHECK(run(1min).value() <= 6s);
 }
 
 TEST_CASE("A program's client deadline sets what a hang is, up to a minute") {
@@ -173,7 +182,7 @@ TEST_CASE("A program's client deadline sets what a hang is, up to a minute") {
     group.hang_in_query();
     const auto late_by = group.run(2min).value() - limit;
     CHECK(late_by >= 0s);
-    CHECK(late_by <= 1s);
+    CHECK(late_by <= 2s);
   }
 }
 

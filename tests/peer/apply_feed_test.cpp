@@ -65,6 +65,15 @@ SCENARIO("what commits while a service works becomes one portion") {
     CHECK(next_portion_ends_at() == 6);
     CHECK(next_portion_ends_at() == 9);
   }
+  WHEN("a barrier waits among them") {
+    for (int i = 0; i < 40; ++i)
+      commit_one(std::chrono::milliseconds{100}, 10);
+    peer.context.emit(answer_queries{log_index{12}});
+    feed.note_reads();
+    peer.context.out.actions.clear();
+    CHECK(next_portion_ends_at() == 12);
+    CHECK(next_portion_ends_at() > 24);
+  }
   WHEN("they never end, and each portion waits 2.5 s in a busy mailbox") {
     for (int portion = 0; portion < 20; ++portion) {
       for (int i = 0; i < 25; ++i)

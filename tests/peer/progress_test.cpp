@@ -118,10 +118,10 @@ struct probing_peer : leader_parts {
 TEST_CASE_FIXTURE(timed_applier, "Calls begin with one item, and only their own time sizes the next") {
   const sizes doubling{1, 2, 4, 8, 16, 32, 64, 128, 256, 256};
   SUBCASE("costly commands") {
-    CHECK(apply(55, 0s, 50ms) == sizes{1, 2, 4, 8, 16, 8, 16});
+    CHECK(apply(111, 0s, 50ms) == sizes{1, 2, 4, 8, 16, 32, 16, 32});
   }
   SUBCASE("costly queries") {
-    CHECK(run(answer_queries{{}, {}, block_of(55)}, 0s, 50ms) == sizes{1, 2, 4, 8, 16, 8, 16});
+    CHECK(run(answer_queries{{}, {}, block_of(111)}, 0s, 50ms) == sizes{1, 2, 4, 8, 16, 32, 16, 32});
     machine->now += 1s;
     CHECK(run(answer_queries{{}, {}, block_of(7)}, 0s, 50ms) == sizes{1, 2, 4});
   }
@@ -132,7 +132,7 @@ TEST_CASE_FIXTURE(timed_applier, "Calls begin with one item, and only their own 
   SUBCASE("a few costly commands between cheap ones and an import") {
     CHECK(apply(767, 0s, 1us) == doubling);
     CHECK(apply(1, 0s, 200ms) == sizes{1});
-    CHECK(apply(300, 0s, 200ms).front() == 3);
+    CHECK(apply(300, 0s, 200ms).front() == 6);
   }
   SUBCASE("a state machine that pays for each call") {
     CHECK(apply(767, 700ms, 1us) == doubling);
@@ -152,6 +152,13 @@ TEST_CASE_FIXTURE(timed_applier, "Calls begin with one item, and only their own 
     CHECK(apply(1, 700ms, 0s) == sizes{1});
     CHECK(apply(2, 1500ms, 0s) == sizes{2});
     CHECK(apply(767, 700ms, 0s) == doubling);
+  }
+  SUBCASE("one whose syncs vary") {
+    for (const auto size : doubling)
+      CHECK(apply(size, size % 3 == 1 ? 650ms : 1000ms, 0s) == sizes{size});
+  }
+  SUBCASE("commands whose pair has proved costly") {
+    CHECK(apply(7, 0s, 1500ms) == sizes{1, 2, 1, 1, 1, 1});
   }
   SUBCASE("commands that are too costly for a doubled call") {
     CHECK(apply(3, 0s, 2400ms) == sizes{1, 1, 1});

@@ -13,6 +13,7 @@ namespace troupe {
 // Nor do the entries behind an open probe count for it: a no-op is applied without the service, which may hang.
 peer_id applier_watch::tick(bool is_evaluating, duration late) {
   const auto& state = peer_.state;
+  ticked_at_ = peer_.now;
   const auto before = std::max(std::exchange(applied_, state.applied), finished_);
   if (peer_.finished && peer_.finished->get() > std::max(before, applied_)) {
     finished_ = peer_.finished->get();
@@ -28,6 +29,7 @@ peer_id applier_watch::tick(bool is_evaluating, duration late) {
   if (peer_.core.is_leader() && !is_evaluating && !TROUPE_MUTANT(stuck_leader_stays))
     return better_voter();
   ahead_.clear();
+  outdone_since_.reset();
   return nobody;
 }
 
@@ -61,6 +63,7 @@ void applier_watch::warn_of_hang() {
 // 1. The leader lacks an index that the voter has applied. For example, the leader hangs at entry 100. A follower
 //    reports 101, and keeps up. It leads 5 s later. If entry 100 takes a minute at all nodes, nobody reports it early.
 // 2. The leader hangs in work that is its own, such as a query. No entry shows that, but its probe is overdue.
+//    The voter must then stay better for two election timeouts. All may be in one long handler, begun a moment apart.
 peer_id applier_watch::better_voter() {
   const auto& state = peer_.state;
   const auto& leading = *peer_.core.leadership();
@@ -69,6 +72,7 @@ peer_id applier_watch::better_voter() {
   const bool is_probe_overdue = state.is_applier_hung && probes_.waited() >= limit;
   const auto waited = is_probe_overdue ? probes_.waited() : state.backlog.waited(now);
   auto better = nobody;
+  auto able = nobody;
   const auto earlier = std::exchange(ahead_, {});
   for (const auto& [id, one] : leading.followers()) {
     if (TROUPE_MUTANT(handover_bounces) && waited >= limit)
@@ -81,10 +85,11 @@ peer_id applier_watch::better_voter() {
       ahead_[id] = found != earlier.end() && found->second.index > applied_ ? found->second : head_start{index, now};
     }
     const bool is_long_ahead = ahead_.contains(id) && now - ahead_.at(id).since >= limit;
-    if ((is_long_ahead || is_probe_overdue) && leading.could_lead(id))
-      better = id;
+    if (leading.could_lead(id))
+      (is_long_ahead ? better : able) = id;
   }
-  return better;
+  outdone_since_ = is_probe_overdue && able != nobody ? std::optional{outdone_since_.value_or(now)} : std::nullopt;
+  return outdone_since_ && now - *outdone_since_ >= 2 * state.options.times.election_timeout_min ? able : better;
 }
 
 } // namespace troupe

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 
 namespace troupe {
 
@@ -18,9 +19,11 @@ public:
   explicit applier_watch(peer_context& peer) : peer_{peer} {}
 
   /// Returns a voter that would serve better than this leader, or `nobody`.
-  /// Call it whenever the peer's timer fires, which is `late` this time.
+  /// Call it whenever the peer's timer fires, and whenever it `is_due`. That timer is `late` this time.
   /// An applier that `is_evaluating` is exempt, because `evaluations` watches it.
   [[nodiscard]] peer_id tick(bool is_evaluating, duration late);
+  /// A follower's timer fires rarely. But a follower must report a hang about as soon as the leader notices its own.
+  [[nodiscard]] bool is_due() const { return peer_.now >= ticked_at_ + peer_.state.options.times.heartbeat; }
   void handle(const applier_progress& report);
   /// Returns whether the applier has finished entries that neither `applied` nor the last `tick` has shown.
   [[nodiscard]] bool has_finished_more() const;
@@ -44,9 +47,11 @@ private:
   log_index applied_;                 ///< As last seen.
   log_index finished_;                ///< Likewise.
   instant progressed_at_ = peer_.now; ///< When the applier was last seen to finish anything.
+  instant ticked_at_ = peer_.now;
   applier_probes probes_{peer_};
   log_throttle warnings_;
   std::map<peer_id, head_start> ahead_;
+  std::optional<instant> outdone_since_; ///< Since then the probe is overdue, and some voter is better.
 };
 
 } // namespace troupe

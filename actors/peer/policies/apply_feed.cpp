@@ -13,12 +13,18 @@ void apply_feed::feed() {
   // A service takes one portion at a time. So what commits while it works becomes one portion.
   // Only whole portions count as applied. To keep the backlog's age true, each spans half of that age at most.
   // A fixed span would let a service with a busy mailbox fall ever further behind.
-  const auto span = std::max(state.options.times.election_timeout_min, state.backlog.waited(peer_.now) / 2);
+  const auto least_span = state.options.times.election_timeout_min;
   const auto has_room = [&] { return peer_.machine ? backlog_bytes_ < most_bytes : backlog_.empty(); };
   while (fed_ < state.commit && has_room() && !own_read_) {
     auto end = std::min(state.commit, fed_.next() + most_bytes / operation_cost_bytes);
-    if (!peer_.machine)
-      end = std::clamp(state.backlog.end_of_oldest(span, end), fed_.next(), end);
+    if (!peer_.machine) {
+      while (!read_indices_.empty() && read_indices_.front() <= fed_)
+        read_indices_.pop_front();
+      auto wanted = state.backlog.end_of_oldest(state.backlog.waited(peer_.now) / 2, end);
+      if (!read_indices_.empty()) // A barrier waits for the end of its portion.
+        wanted = std::min(wanted, read_indices_.front());
+      end = std::clamp(std::max(wanted, state.backlog.end_of_oldest(least_span, end)), fed_.next(), end);
+    }
     if (TROUPE_MUTANT(service_gets_single_commands) && !peer_.machine)
       end = fed_.next();
     if (log_.in_window(fed_.next())) {
@@ -29,6 +35,15 @@ void apply_feed::feed() {
     }
   }
   peer_.core.trim_log();
+}
+
+void apply_feed::note_reads() {
+  if (peer_.machine)
+    return;
+  for (const auto& action : peer_.out.actions)
+    if (const auto* read = std::get_if<answer_queries>(std::get_if<applier_request>(&action));
+        read != nullptr && read->at > (read_indices_.empty() ? fed_ : read_indices_.back()))
+      read_indices_.push_back(read->at);
 }
 
 void apply_feed::apply(std::vector<entry_batch> batches) {

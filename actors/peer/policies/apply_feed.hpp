@@ -15,6 +15,8 @@ public:
 
   /// Sends committed entries to the applier, in order, as far as `bounds::apply_backlog_bytes` allows.
   void feed();
+  /// Notes the reads that this step has sent to the applier of a service. Call it at the end of each step.
+  void note_reads();
   void install(const snapshot_mark& what);
   void handle(const applied& report);
   void handle(const fetch_entries& request);
@@ -48,6 +50,7 @@ private:
   log_index installed_; ///< Of the last snapshot that the applier has got.
   std::deque<portion> backlog_;
   std::size_t backlog_bytes_ = 0;
+  std::deque<log_index> read_indices_; ///< The indices that such reads wait for, in rising order.
   std::uint64_t ticket_ = 0;
   std::optional<std::uint64_t> own_read_;          ///< The ticket of a read for the applier.
   std::map<std::uint64_t, fetch_entries> fetches_; ///< Reads for replicators, by ticket.
