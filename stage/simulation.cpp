@@ -154,7 +154,10 @@ void add_lasting_condition(std::uint64_t seed, const simulation_options& options
     kinds.insert(kinds.end(), options.faults.contains(needed) ? weight : 0, what);
   };
   offer(lasting_kind::slow_syncs, fault_kind::slow_disk, has_usual_limits ? 6 : 0);
-  offer(lasting_kind::costly_commands, fault_kind::slow_apply, has_usual_limits ? 3 : 0);
+  offer(lasting_kind::equally_slow_disks, fault_kind::slow_disk, has_usual_limits ? 2 : 0);
+  offer(lasting_kind::long_import, fault_kind::slow_apply, has_usual_limits ? 3 : 0);
+  offer(lasting_kind::slow_handlers, fault_kind::slow_apply, 2);
+  offer(lasting_kind::busy_appliers, fault_kind::slow_apply, 1);
   if (!knobs.shards) {
     offer(lasting_kind::hung_query, fault_kind::slow_apply, knobs.nodes > 1 ? 3 : 0);
     offer(lasting_kind::frozen_applier, fault_kind::slow_apply, 2);
@@ -163,8 +166,12 @@ void add_lasting_condition(std::uint64_t seed, const simulation_options& options
     offer(lasting_kind::rollback, fault_kind::put_back, knobs.nodes > 2 ? 2 : 0);
     offer(lasting_kind::clones, fault_kind::put_back, knobs.nodes > 1 ? 1 : 0);
   }
-  if (!kinds.empty())
-    knobs.lasting = {kinds[chance.below(kinds.size())], chance.roll()};
+  if (kinds.empty())
+    return;
+  knobs.lasting = {kinds[chance.below(kinds.size())], chance.roll()};
+  // A healthy program's deadline fits its work, which may take many election timeouts.
+  if (knobs.lasting->what == lasting_kind::slow_handlers || knobs.lasting->what == lasting_kind::equally_slow_disks)
+    knobs.peers.client_deadline = 40 * knobs.peers.times.election_timeout_min;
 }
 
 } // namespace

@@ -124,6 +124,11 @@ void stage_faults::release_slow_actor(peer_id id) {
     of(id).held_up_until = runtime_.now();
 }
 
+void stage_faults::spend_on_command() {
+  const auto id = runtime_.player();
+  runtime_.spend(command_cost_ + (id != nobody ? std::exchange(of(id).command_delay, {}) : duration::zero()));
+}
+
 void stage_faults::wake(peer_id id) {
   of(id).pauses = of(id).slow_applies = 0;
   of(id).hit_until = runtime_.now();

@@ -27,6 +27,7 @@ public:
     unsigned fills = 0;
     unsigned failing_syncs = 0;
     unsigned downgrades = 0;
+    duration command_delay{};
     duration clock_ahead{};  ///< Its wall clock.
     instant held_up_until{}; ///< By a disk that hung, or a pause.
     instant hit_until{};     ///< When a fault of its process or disk last ended.
@@ -65,8 +66,10 @@ public:
 
   /// From now on, each client's command takes so long at each node.
   void set_command_cost(duration cost) { command_cost_ = cost; }
+  /// The next client's command takes so much longer at that node.
+  void delay_next_command(peer_id id, duration delay) { of(id).command_delay = delay; }
   /// A node applies a client's command.
-  void spend_on_command() { runtime_.spend(command_cost_); }
+  void spend_on_command();
 
   /// Returns the faults that are in effect, by the order in which they began.
   [[nodiscard]] const std::map<std::uint64_t, fault>& present() const { return present_; }

@@ -118,10 +118,13 @@ std::string to_string(const lasting_condition& condition) {
   case lasting_kind::frozen_applier: return "a frozen applier";
   case lasting_kind::freezing_appliers: return "appliers that all freeze";
   case lasting_kind::hung_query: return "a hung query";
-  case lasting_kind::costly_commands: return "costly commands";
   case lasting_kind::thin_link: return "a thin link";
   case lasting_kind::rollback: return "a reverted follower";
   case lasting_kind::clones: return "clones";
+  case lasting_kind::long_import: return "a long import";
+  case lasting_kind::slow_handlers: return "slow handlers";
+  case lasting_kind::busy_appliers: return "busy appliers";
+  case lasting_kind::equally_slow_disks: return "equally slow disks";
   }
   return {};
 }

@@ -20,13 +20,17 @@ enum class lasting_kind : std::uint8_t {
   frozen_applier,
   freezing_appliers,
   hung_query,
-  costly_commands,
   thin_link,
   rollback,
-  clones
+  clones,
+  // These are healthy programs (healthy.hpp).
+  long_import,
+  slow_handlers,
+  busy_appliers,
+  equally_slow_disks
 };
 
-/// What stays wrong in the last phase of a run (lasting.hpp).
+/// What stays wrong or slow in the last phase of a run (lasting.hpp).
 struct lasting_condition {
   lasting_kind what = lasting_kind::slow_syncs;
   std::uint64_t seed = 0; ///< Decides its details.

@@ -2,10 +2,11 @@
 
 #include "actors/peer/handles.hpp"
 #include "actors/peer/policies/handover_backoff.hpp"
+#include "actors/peer/policies/patience.hpp"
 #include "messages/text.hpp"
+#include "stage/cluster/healthy.hpp"
 #include "stage/cluster/slow_disks.hpp"
 #include "stage/cluster/world.hpp"
-#include "stage/shards/lab_workload.hpp"
 
 #include <algorithm>
 #include <map>
@@ -36,10 +37,13 @@ public:
     case lasting_kind::frozen_applier: freeze_one_applier(); break;
     case lasting_kind::freezing_appliers: freeze_all_appliers(); break;
     case lasting_kind::hung_query: hang_in_query(); break;
-    case lasting_kind::costly_commands: import_costly_commands(); break;
     case lasting_kind::thin_link: thin_link(); break;
     case lasting_kind::rollback: roll_back(); break;
     case lasting_kind::clones: boot_clones(); break;
+    case lasting_kind::long_import:
+    case lasting_kind::slow_handlers:
+    case lasting_kind::busy_appliers:
+    case lasting_kind::equally_slow_disks: run_healthy_program(); break;
     }
     return {nodes_.begin(), nodes_.end()};
   }
@@ -79,8 +83,8 @@ private:
     frozen_ = chance_.chance(60) ? world_.leader() : any_node();
     strike(fault_kind::slow_apply, frozen_, for_good);
     disturb_and_settle();
-    if (nodes_.size() > 1) // A node that has handed over lately waits before it does so again.
-      runtime_.run_until(runtime_.now() + handover_backoff::longest_wait, [&] { return world_.leader() != frozen_; });
+    if (nodes_.size() > 1)
+      runtime_.run_until(runtime_.now() + time_to_hand_over(), [&] { return world_.leader() != frozen_; });
     demand_service();
     end(fault_kind::slow_apply);
   }
@@ -106,15 +110,17 @@ private:
     freeze_at_query(frozen_);
     const auto is_frozen_leader = [&] { return world_.leader() == frozen_; };
     if (is_frozen_leader()) {
-      const auto until = runtime_.now() + 10 * unit_ + handover_backoff::longest_wait;
+      const auto until = runtime_.now() + time_to_hand_over();
       if (!runtime_.run_until(until, [&] { return !is_frozen_leader() && world_.leader() != nobody; }))
         fail("L24: node " + text(frozen_) + " leads on while its query hangs");
       runtime_.run_for(unit_);
+    } else {
+      runtime_.run_for(time_to_see_hang());
     }
     for (const auto to : {chance_.chance(70) ? frozen_ : nobody, nobody, frozen_}) {
       if (world_.leader() != nobody)
         runtime_.post<std::string>(world_.node(world_.leader()).peer(), hand_over{to});
-      if (runtime_.run_until(runtime_.now() + 4 * unit_, is_frozen_leader))
+      if (runtime_.run_until(runtime_.now() + longest_deadline() + 4 * unit_, is_frozen_leader))
         fail("L25: a transfer goes to node " + text(frozen_) + ", which hangs");
     }
     demand_service();
@@ -124,17 +130,22 @@ private:
       remove_last_server();
   }
 
-  // Some workloads have no queries. A barrier takes the same way.
+  // Some workloads have no queries, and a follower may pass its queries on. A barrier reaches the applier.
   void freeze_at_query(peer_id id) {
     bool is_asked = false;
     for (int tries = 0; tries < 10 && !is_asked; ++tries) {
       runtime_.run_for(unit_);
       is_asked = world_.clients().ask_one(id).value().what == operation::query;
     }
-    if (!is_asked) {
-      runtime_.run_for(unit_);
-      runtime_.post<barrier_reply>(world_.node(id).peer(), read_barrier{});
-    }
+    if (is_asked && id == world_.leader())
+      return strike(fault_kind::slow_apply, id, for_good);
+    runtime_.run_for(unit_);
+    freeze_at_barrier(id);
+  }
+
+  // An applier without work does not hang.
+  void freeze_at_barrier(peer_id id) {
+    runtime_.post<barrier_reply>(world_.node(id).peer(), read_barrier{});
     strike(fault_kind::slow_apply, id, for_good);
   }
 
@@ -143,54 +154,24 @@ private:
     const auto last = any_node();
     for (const auto id : nodes_)
       if (id != last)
-        strike(fault_kind::slow_apply, id, for_good);
+        freeze_at_barrier(id);
+    runtime_.run_for(time_to_see_hang());
     strike(fault_kind::remove, last, for_good);
     const auto is_removed = [&] { return !world_.members().committed().ids().is_voter(last); };
-    if (runtime_.run_until(runtime_.now() + 10 * unit_, is_removed))
+    if (runtime_.run_until(runtime_.now() + longest_deadline() + 10 * unit_, is_removed))
       fail("L26: node " + text(last) + " is removed, and no other voter can serve");
-    strike(fault_kind::slow_apply, last, for_good);
-    if (!runtime_.run_until(runtime_.now() + 30 * unit_ + 2 * longest_wait(), is_removed))
+    freeze_at_barrier(last);
+    if (!runtime_.run_until(runtime_.now() + time_to_see_hang() + 10 * unit_ + 2 * longest_wait(), is_removed))
       fail("L26: node " + text(last) + " hangs, and cannot be removed");
     world_.members().demand_all();
     heal_all();
     serve_one_round();
   }
 
-  // Each part takes two deadlines.
-  void import_costly_commands() {
-    const auto per_deadline = 2 + static_cast<int>(chance_.below(12));
-    const auto changes = world_.leader_changes();
-    world_.faults().set_command_cost(shortest_deadline() / per_deadline);
-    asked_.clear();
-    auto at = any_node();
-    for (int part = 0; part < 3; ++part, at = any_node()) {
-      for (int left = 2 * per_deadline; left > 0; left -= asked_.back().what == operation::command ? 1 : 0)
-        asked_.push_back(world_.is_sharded() ? ask_one_shard(at) : world_.clients().ask_one(at).value());
-      runtime_.run_for(world_.time_per_entry());
-    }
-    if (chance_.chance(30))
-      strike(fault_kind::transfer, any_node(), {});
-    const auto& ledger = world_.ledger();
-    for (const auto what : {operation::query, operation::command}) {
-      runtime_.run_for(longest_wait() + (what == operation::command ? 6 * shortest_deadline() : duration::zero()));
-      for (const auto& one : asked_)
-        if (one.what == what && !ledger.has_ended(one.id))
-          fail("L21: operation " + text(one.id) + " has no end");
-    }
-    world_.faults().set_command_cost({});
-    for (const auto& one : asked_)
-      if (ledger.end_of(one.id) == operation_ledger::fate::uncertain && world_.leader_changes() == changes)
-        fail("L27: command " + text(one.id) + " of node " + text(one.at) + " is overdue though commands finish");
+  void run_healthy_program() {
+    play_healthy_program(world_, nodes_);
     heal_all();
     serve_one_round();
-  }
-
-  // All parts must meet in one group. None has a request: the commands behind that stay uncommitted while it waits.
-  direct_operation ask_one_shard(peer_id at) {
-    const auto shard = static_cast<shard_id>(condition_.seed % knobs_.shards.value().options.shards);
-    const auto what = chance_.chance(30) ? lab_operation::get : lab_operation::put;
-    const auto request = to_request({what, shard, "import", text(asked_.size()) + ' '});
-    return {world_.clients().ask_once(at, request).value(), request.what, at, shard + 1, runtime_.now()};
   }
 
   // Heartbeats overtake nothing here, unlike in a real link. So the others must be a quorum.
@@ -338,8 +319,12 @@ private:
 
   // An operation may gather in its port behind a batch that the peer does not accept. Its own deadline begins when that
   // batch has ended. Clocks run at 80 to 125 percent.
-  [[nodiscard]] duration longest_wait() const { return 2 * (knobs_.peers.client_deadline * 5 / 4 + unit_); }
+  [[nodiscard]] duration longest_wait() const { return 2 * (longest_deadline() + unit_); }
+  [[nodiscard]] duration longest_deadline() const { return knobs_.peers.client_deadline * 5 / 4; }
   [[nodiscard]] duration shortest_deadline() const { return knobs_.peers.client_deadline * 4 / 5; }
+  [[nodiscard]] duration time_to_see_hang() const { return patience(knobs_.peers) * 5 / 4 + 3 * unit_; }
+  // A node that has handed over lately waits before it does so again.
+  [[nodiscard]] duration time_to_hand_over() const { return time_to_see_hang() + handover_backoff::longest_wait; }
 
   /// Returns how many bytes the leader must send to a follower.
   [[nodiscard]] std::size_t backlog_of(peer_id follower) {

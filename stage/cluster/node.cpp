@@ -73,7 +73,7 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
                         if (hears)
                           hears(snapshot);
                       },
-                      next_service};
+                      next_service, [&runtime = runtime](duration cost) { runtime.spend(cost); }};
   const auto service = takes_batches ? untyped(spawn_batch_player(runtime.system(), std::move(hooks), chance.fork()))
                                      : untyped(spawn_service_player(runtime.system(), std::move(hooks)));
   auto store = std::make_shared<delayed_storage>(runtime, chance.fork(), latency, disk->open(), model_, valve_);

@@ -29,7 +29,8 @@ caf::behavior play_service(caf::event_based_actor* self, const service_hooks& ho
           [self, hooks](installed_snapshot& m) {
             hooks.on_snapshot(m);
             return pass_on(self, hooks, m);
-          }};
+          },
+          [spend = hooks.spend](duration cost) { spend(cost); }};
 }
 
 /// The applier sends one batch at a time.

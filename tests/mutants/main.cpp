@@ -94,7 +94,8 @@ bool needs_healing(mutant awake) {
 
 /// Returns whether a mutant needs `play_slow_services`.
 bool needs_services(mutant awake) {
-  return awake == mutant::U13 || awake == mutant::U14 || awake == mutant::U20 || awake == mutant::U21;
+  return awake == mutant::U13 || awake == mutant::U14 || awake == mutant::U20 || awake == mutant::U21
+      || awake == mutant::U37 || awake == mutant::U38;
 }
 
 /// Returns whether a mutant needs a sharded server.
@@ -122,7 +123,10 @@ std::string lasting_fault_for(mutant awake) {
   case mutant::U16:
   case mutant::U17:
   case mutant::U18:
-  case mutant::U19: return "slow-apply";
+  case mutant::U19:
+  case mutant::U34:
+  case mutant::U35:
+  case mutant::U36: return "slow-apply";
   default: return {};
   }
 }

@@ -105,18 +105,18 @@ TEST_CASE_FIXTURE(probed_service, "A service that awaits a reply does not hang")
   CHECK(answered_probes == 2);
 }
 
-TEST_CASE_FIXTURE(probed_service, "A busy service holds back the report of a no-op, but no barrier and no new term") {
+TEST_CASE_FIXTURE(probed_service, "A busy service holds back the probe, but no barrier and no report of a no-op") {
   keep_busy(caf::tick_atom_v);
+  send(applier_probe{});
   commit_no_op(1);
-  CHECK(applied_up_to == log_index{1});
-  commit_no_op(2);
-  send(answer_queries{log_index{2}, {address_of(peer)}, {}, 0, true});
+  send(answer_queries{log_index{1}, {address_of(peer)}, {}, 0, true});
   runtime.run_for(10s);
   CHECK(applied_up_to == log_index{1});
   CHECK(barriers == 1);
+  CHECK(answered_probes == 0);
   resume();
   runtime.settle();
-  CHECK(applied_up_to == log_index{2});
+  CHECK(answered_probes == 1);
 }
 
 } // namespace troupe::probes_test

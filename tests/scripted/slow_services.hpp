@@ -1,5 +1,5 @@
 /// \file
-/// Peers whose services idle, work long, and hang in handlers of their own. tests/mutants plays it too.
+/// Peers whose services idle, work long, are busy, and hang in handlers of their own. tests/mutants plays it too.
 #pragma once
 
 #include "actors/members/messages.hpp"
@@ -18,10 +18,13 @@ namespace troupe {
 
 class slow_services : public scripted_group<packet_network> {
 public:
-  explicit slow_services(std::uint64_t seed) : scripted_group{seed, 2 + static_cast<int>(seed % 4)} {
+  explicit slow_services(std::uint64_t seed)
+      : scripted_group{seed, 2 + static_cast<int>(seed % 4)}, takes_batches_{seed / 4 % 2 == 1},
+        patience_{(seed % 3 == 0 ? 10 : 20) * timeout} {
     for (int i = 0; i < servers(); ++i)
-      add_node(make_memory_disk(), [this, seed](stage_node_parts& parts) {
-        parts.takes_batches = seed / 4 % 2 == 1;
+      add_node(make_memory_disk(), [this](stage_node_parts& parts) {
+        parts.takes_batches = takes_batches_;
+        parts.options.client_deadline = patience_;
         parts.options.limits.waiting_reads = most_reads;
         parts.on_command = [this](const applied_command& m) { runtime_.spend(m.command.empty() ? duration{} : cost_); };
       });
@@ -38,6 +41,8 @@ public:
     sleep(20 * timeout);
     idle();
     import_costly_commands();
+    warm_up();
+    keep_mailboxes_busy();
     hang_at_leader();
     hang_at_follower();
     read_behind_hung_applier();
@@ -77,13 +82,51 @@ private:
     expect(leader() == first && state(first).applied == state(first).last, "an import does not end at its leader");
   }
 
+  // The leader's service has a long handler of its own, which ends within the deadline.
+  void warm_up() {
+    const auto first = leader();
+    hang(first);
+    sleep(patience_ - 2 * timeout);
+    release_all();
+    expect(leader() == first && stalls_ == 0, "L32: a slow handler is taken for a hang");
+  }
+
+  // Each message waits three timeouts behind others. So an import ends soon only if its commands wait together.
+  // The player of batches would queue anew for each command.
+  void keep_mailboxes_busy() {
+    if (takes_batches_)
+      return;
+    const auto add_work = [this] {
+      for (int i = 0; i < servers(); ++i)
+        runtime_.tell(node(i).service(), timeout / 4);
+    };
+    const auto stay_busy_for = [&](duration span) {
+      for (const auto until = runtime_.now() + span; runtime_.now() < until; sleep(timeout / 4))
+        add_work();
+    };
+    for (int i = 0; i < 12; ++i)
+      add_work();
+    const auto first = leader();
+    stay_busy_for(2 * patience_);
+    for (int i = 0; i < 400; ++i)
+      runtime_.post<start_reply>(node(first).peer(), start{shared_bytes{"row"}});
+    stay_busy_for(12 * timeout);
+    expect(leader() == first && stalls_ == 0, "L32: a busy service is taken for one that hangs");
+    expect(state(first).applied == state(first).last, "each command waits for the whole mailbox of a busy service");
+    const auto heir = (first + 1) % servers();
+    runtime_.post<std::string>(node(first).peer(), hand_over{ids_[heir]});
+    stay_busy_for(2 * timeout);
+    expect(leader() == heir, "L33: a busy service cannot take over");
+    sleep(4 * timeout);
+  }
+
   void hang_at_leader() {
     const auto hung = leader();
     const auto last = state(hung).last;
     hang(hung);
-    sleep(16 * timeout);
+    sleep(patience_ + 6 * timeout);
     expect(leader() != hung, "L24: a peer leads on while its service hangs");
-    expect(state(hung).last == last + 2, "a handover needs more than two entries");
+    expect(state(hung).last == last + 1, "a handover writes more than the new term's entry");
     expect(stalls_ == 1, "a service that hangs is not logged once");
     demand_no_transfer_to(hung);
   }
@@ -91,6 +134,7 @@ private:
   void hang_at_follower() {
     const auto hung = (leader() + 1) % servers();
     hang(hung);
+    await_hangs();
     demand_no_transfer_to(hung);
     expect(transfer(ids_[hung]).empty() && leader() == hung, "a service that works again cannot lead");
   }
@@ -127,28 +171,26 @@ private:
     expect(*count == 10 * most_reads, "reads are refused though the applier works");
   }
 
-  // The leader works through an import, and so does not reach the trial's entry either.
+  // The leader works through an import, so its own lag is above the patience.
   void keep_busy_server() {
     const auto busy = leader();
-    for (int i = 0; i < servers(); ++i)
-      if (i != busy)
-        hang(i);
+    hang_all_but(busy);
     cost_ = timeout / 2;
-    for (int i = 0; i < 40; ++i)
+    for (int i = 0; i < 100; ++i)
       runtime_.post<start_reply>(node(busy).peer(), start{shared_bytes{"row"}});
+    sleep(patience_);
     const auto reply =
         runtime_.post<change_outcome>(node(busy).peer(), change_request{change_request::kind::remove, ids_[busy]});
-    sleep(25 * timeout);
+    sleep(patience_ + timeout);
     expect(reply->value().result.what == change_result::kind::not_done, "L26: the last voter that works is removed");
+    sleep(50 * timeout);
     cost_ = {};
     release_all();
   }
 
   void stop_among_hung() {
     const auto stopping = leader();
-    for (int i = 0; i < servers(); ++i)
-      if (i != stopping)
-        hang(i);
+    hang_all_but(stopping);
     const auto reply = runtime_.post<std::string>(node(stopping).peer(), hand_over{nobody, handover_reason::stopping});
     sleep(timeout);
     expect(*reply == "" && leader() != stopping, "a leader that stops does not hand over to a voter that lags");
@@ -166,12 +208,10 @@ private:
     const auto is_removed = [&] {
       const change_request removal{change_request::kind::remove, ids_[last]};
       const auto reply = runtime_.post<change_outcome>(node((last + 1) % servers()).peer(), removal);
-      sleep(11 * timeout);
+      sleep(patience_ + timeout);
       return reply->value().result.what == change_result::kind::done;
     };
-    for (int i = 0; i < servers(); ++i)
-      if (i != last)
-        hang(i);
+    hang_all_but(last);
     expect(!is_removed(), "L26: the last voter that can serve is removed");
     hang(last);
     expect(is_removed() || is_removed() || is_removed(), "L26: a voter that hangs cannot be removed");
@@ -184,10 +224,21 @@ private:
                       [](caf::message&) {});
   }
 
+  void hang_all_but(int spared) {
+    for (int i = 0; i < servers(); ++i)
+      if (i != spared)
+        hang(i);
+    await_hangs();
+  }
+
+  /// A hang counts only once it is older than the patience.
+  void await_hangs() { sleep(patience_ + 4 * timeout); }
+
   std::string transfer(peer_id to) {
     const auto reply = runtime_.post<std::string>(node(leader()).peer(), hand_over{to});
-    sleep(6 * timeout);
+    runtime_.run_until(runtime_.now() + patience_ + timeout, [&] { return reply->has_value(); });
     expect(reply->has_value(), "a transfer has no result");
+    sleep(2 * timeout);
     return reply->value();
   }
 
@@ -213,6 +264,8 @@ private:
       throw story_failed{otherwise};
   }
 
+  bool takes_batches_;
+  duration patience_; ///< The client deadline, too.
   duration cost_{};
   int stalls_ = 0;
   log_listener listener_{[this](std::string_view line) { stalls_ += line.find("apply_stalled") != line.npos ? 1 : 0; }};

@@ -62,7 +62,7 @@ TEST_CASE("L27: commands wait behind the imports of other nodes, also at a node 
     options.faults_per_second = 0;
     auto run = plan_run(seed, options);
     run.world.knobs.peers.client_deadline = 1s;
-    run.world.knobs.lasting = {lasting_kind::costly_commands, seed};
+    run.world.knobs.lasting = {lasting_kind::long_import, seed};
     CHECK(play(seed, run, make_lab_workload).violation.value_or("") == "");
   });
 }

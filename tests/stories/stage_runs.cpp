@@ -164,9 +164,11 @@ TEST_CASE("A cluster serves with each lasting condition") {
     run.lasts = 1s;
     const auto without = play(seed, run, registers);
     for (const auto what : {lasting_kind::slow_syncs, lasting_kind::frozen_applier, lasting_kind::freezing_appliers,
-                            lasting_kind::hung_query, lasting_kind::costly_commands, lasting_kind::thin_link,
-                            lasting_kind::rollback, lasting_kind::clones}) {
+                            lasting_kind::hung_query, lasting_kind::thin_link, lasting_kind::rollback,
+                            lasting_kind::clones, lasting_kind::long_import, lasting_kind::slow_handlers,
+                            lasting_kind::busy_appliers, lasting_kind::equally_slow_disks}) {
       run.world.knobs.lasting = {what, seed};
+      run.world.knobs.peers.client_deadline = what > lasting_kind::long_import ? 20s : 5s;
       INFO(to_string(run.world.knobs));
       const auto result = play(seed, run, registers);
       CHECK(result.violation.value_or("") == "");
