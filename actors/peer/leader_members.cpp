@@ -77,7 +77,10 @@ std::string leader::why_voter_stays(peer_id id, const membership& next) const {
   const bool loses_vote = peer_.members().is_voter(id) && std::ranges::count(staying, id) == 0;
   if (!loses_vote || TROUPE_MUTANT(last_able_voter_leaves))
     return {};
-  const auto leaving = TROUPE_MUTANT(hung_voter_stays) ? duration::zero() : lag_of(id);
+  // After an election, a healthy follower is overdue for a moment. A removal waits for that, as a transfer does.
+  const bool may_catch_up = id != peer_.self && is_connected(followers_.at(id))
+      && followers_.at(id).lag.is_newly_overdue(peer_.now, patience(peer_.options));
+  const auto leaving = may_catch_up || TROUPE_MUTANT(hung_voter_stays) ? duration::zero() : lag_of(id);
   if (!std::ranges::all_of(staying, [&](peer_id each) { return is_far_behind(lag_of(each), leaving, peer_.options); }))
     return {};
   return "no voter but " + node_name(id) + " could serve now: their state machines are loading, hang, or are far "
