@@ -21,6 +21,7 @@ public:
   healthy_phase(stage_world& world, std::vector<peer_id> nodes) : world_{world}, nodes_{std::move(nodes)} {}
 
   void play() {
+    const bool are_commands_resent = raise_level();
     switch (condition_.what) {
     case lasting_kind::long_import: import_costly_commands(); break;
     case lasting_kind::slow_handlers: run_slow_handlers(); break;
@@ -29,12 +30,15 @@ public:
     }
     const bool removes = nodes_.size() > 1 && nodes_.size() == world_.nodes() && !world_.is_sharded();
     work_for(2 * patience_);
+    demand_certainty();
     transfer();
     work_for(patience_ / 2);
     transfer();
     if (removes)
       remove();
     demand_ends();
+    if (are_commands_resent)
+      demand_certainty();
     world_.faults().set_command_cost({});
     for (const auto id : nodes_) {
       world_.faults().delay_next_command(id, {});
@@ -58,26 +62,24 @@ private:
       runtime_.run_for(world_.time_per_entry());
     }
     backlog_ends_at_ = runtime_.now() + 6 * patience_;
+    ask_all_ = false;
   }
 
-  // One command nearly takes a deadline at one node, mostly at the leader. All other commands are quick.
+  // One command takes half a deadline at one node, mostly at the leader. All other commands are quick.
   void run_slow_handlers() {
-    each_turn_ = [this, due = runtime_.now()]() mutable {
-      if (runtime_.now() < due)
-        return;
-      due = runtime_.now() + deadline_ * 3 / 2;
+    period_ = 12;
+    add_delays_ = [this] {
       world_.faults().delay_next_command(chance_.chance(60) ? leader_ : any_of(nodes_), deadline_ * 3 / 5);
     };
-    ask_all_ = true;
   }
 
-  // Each applier has other work nearly all the time, of its own lengths.
+  // Each applier has other work most of the time, of its own lengths. None falls behind for good.
   void keep_appliers_busy() {
-    each_turn_ = [this] {
+    period_ = 3;
+    add_delays_ = [this] {
       for (const auto id : nodes_)
-        world_.faults().delay_next_command(id, turn_ * static_cast<int>(chance_.below(100)) / 50);
+        world_.faults().delay_next_command(id, period_ * turn_ * static_cast<int>(50 + chance_.below(40)) / 100);
     };
-    ask_all_ = true;
   }
 
   void slow_all_disks() {
@@ -86,12 +88,21 @@ private:
     for (const auto id : nodes_)
       world_.node(id).valve().fixed = sync;
     unit_ += 2 * sync;
-    ask_all_ = true;
   }
 
   // -- what happens --------------------------------------------------------------------------------------------------
 
   [[nodiscard]] peer_id any_of(const std::vector<peer_id>& some) { return some[chance_.below(some.size())]; }
+
+  // At level 1, any change of the leader makes the forwarded commands uncertain. A node that is away keeps that level.
+  [[nodiscard]] bool raise_level() {
+    if (world_.is_sharded())
+      return true;
+    const auto outcome = world_.levels().request(leader_);
+    runtime_.run_until(runtime_.now() + deadline_ + unit_, [&] { return outcome->has_value(); });
+    runtime_.run_for(unit_);
+    return outcome->value_or(level_outcome{}).is_in_force;
+  }
 
   // A shard gets no request: the commands behind that stay uncommitted while it waits.
   void ask(peer_id at) {
@@ -103,9 +114,11 @@ private:
   }
 
   /// Lets the program work for `span`, or until `is_done`. Returns whether that holds.
-  bool work_for(duration span, const std::function<bool()>& is_done = [] { return false; }) {
+  bool work_for(
+      duration span, const std::function<bool()>& is_done = [] { return false; }) {
     for (const auto until = runtime_.now() + span; runtime_.now() < until;) {
-      each_turn_();
+      if (turns_++ % period_ == 0)
+        add_delays_();
       if (ask_all_)
         for (const auto id : nodes_)
           ask(id);
@@ -188,8 +201,11 @@ private:
           fail("L21: operation " + text(one.id) + " has no end");
     }
     demand_same_leader();
+  }
+
+  void demand_certainty() const {
     for (const auto& one : asked_)
-      if (ledger.end_of(one.id) == operation_ledger::fate::uncertain && one.at != removed_)
+      if (world_.ledger().end_of(one.id) == operation_ledger::fate::uncertain && one.at != removed_)
         fail("L27: command " + text(one.id) + " of node " + text(one.at) + " is uncertain");
   }
 
@@ -207,8 +223,10 @@ private:
   duration patience_ = patience(knobs_.peers);
   duration unit_ = world_.slowest_timeout() + 2 * world_.time_per_entry();
   duration turn_ = deadline_ / 8;
-  std::function<void()> each_turn_ = [] {};
-  bool ask_all_ = false; ///< Each node gets an operation in each turn.
+  int turns_ = 0;
+  int period_ = 1; ///< `add_delays_` is called once in so many turns.
+  std::function<void()> add_delays_ = [] {};
+  bool ask_all_ = true; ///< Each node gets an operation in each turn.
   instant backlog_ends_at_{};
   peer_id leader_ = watch_.leader();
   std::uint64_t changes_ = watch_.leader_changes(); ///< How many leaders the group may have had.

@@ -22,7 +22,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::R8, 7},   known_seed{mutant::R12, 2},      known_seed{mutant::R14, 7},
     known_seed{mutant::P3, 15},  known_seed{mutant::P4, 16},      known_seed{mutant::P6, 4},
     known_seed{mutant::P12, 2},  known_seed{mutant::S4, 2},       known_seed{mutant::M2, 28},
-    known_seed{mutant::M3, 3},   known_seed{mutant::M7, 31},      known_seed{mutant::M11, 6},
+    known_seed{mutant::M3, 2},   known_seed{mutant::M7, 31},      known_seed{mutant::M11, 6},
     known_seed{mutant::Q1, 7},   known_seed{mutant::Q2, 5},       known_seed{mutant::Q3, 7},
     known_seed{mutant::Q5, 3},   known_seed{mutant::Q10, 16},     known_seed{mutant::C2, 9},
     known_seed{mutant::C3, 2},   known_seed{mutant::C3_open, 16}, known_seed{mutant::C5, 16},
@@ -52,12 +52,14 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::W4, 2},   known_seed{mutant::W5, 7},       known_seed{mutant::W6, 2},
     known_seed{mutant::W7, 5},   known_seed{mutant::W8, 5},       known_seed{mutant::N23, 2},
     known_seed{mutant::U3, 37},  known_seed{mutant::U7, 10},      known_seed{mutant::U8, 3},
-    known_seed{mutant::U9, 3},   known_seed{mutant::U10, 4},      known_seed{mutant::U11, 2},
+    known_seed{mutant::U9, 3},   known_seed{mutant::U10, 4},      known_seed{mutant::U11, 6},
     known_seed{mutant::R4, 7},   known_seed{mutant::H8, 2},       known_seed{mutant::H20, 8},
     known_seed{mutant::U30, 6},  known_seed{mutant::U31, 6},      known_seed{mutant::U32, 11},
-    known_seed{mutant::U33, 11}, known_seed{mutant::P11, 138},    known_seed{mutant::U12, 2},
-    known_seed{mutant::U15, 2},  known_seed{mutant::U16, 11},     known_seed{mutant::U17, 11},
-    known_seed{mutant::U18, 3},  known_seed{mutant::U19, 3},     known_seed{mutant::U39, 4},
+    known_seed{mutant::U33, 11}, known_seed{mutant::P11, 138},    known_seed{mutant::U12, 6},
+    known_seed{mutant::U15, 6},  known_seed{mutant::U16, 6},      known_seed{mutant::U17, 6},
+    known_seed{mutant::U18, 37}, known_seed{mutant::U19, 37},     known_seed{mutant::U34, 2},
+    known_seed{mutant::U35, 37}, known_seed{mutant::U36, 6},      known_seed{mutant::U39, 4},
+    known_seed{mutant::K11, 4},  known_seed{mutant::U40, 100},
 };
 
 } // namespace troupe

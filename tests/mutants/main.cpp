@@ -227,6 +227,7 @@ std::string scenario_for(mutant awake) {
   case mutant::U4: return "stage/scenarios/stuck-applier.scenario";
   case mutant::U5: return "stage/scenarios/lagging-follower.scenario";
   case mutant::U6: return "stage/scenarios/stuck-appliers.scenario";
+  case mutant::U40: return "stage/scenarios/slow-voter.scenario";
   default: return {};
   }
 }

@@ -19,8 +19,8 @@ namespace troupe {
 class slow_services : public scripted_group<packet_network> {
 public:
   explicit slow_services(std::uint64_t seed)
-      : scripted_group{seed, 2 + static_cast<int>(seed % 4)}, takes_batches_{seed / 4 % 2 == 1},
-        patience_{(seed % 3 == 0 ? 10 : 20) * timeout} {
+      : scripted_group{seed, 2 + static_cast<int>(seed % 4)},
+        takes_batches_{seed / 4 % 2 == 1}, patience_{(seed % 3 == 0 ? 10 : 20) * timeout} {
     for (int i = 0; i < servers(); ++i)
       add_node(make_memory_disk(), [this](stage_node_parts& parts) {
         parts.takes_batches = takes_batches_;
@@ -190,10 +190,11 @@ private:
 
   void stop_among_hung() {
     const auto stopping = leader();
+    const auto term = state(stopping).term;
     hang_all_but(stopping);
     const auto reply = runtime_.post<std::string>(node(stopping).peer(), hand_over{nobody, handover_reason::stopping});
-    sleep(timeout);
-    expect(*reply == "" && leader() != stopping, "a leader that stops does not hand over to a voter that lags");
+    sleep(timeout); // The successor may hand back meanwhile, because this peer does not really stop.
+    expect(*reply == "" && state(stopping).term > term, "a leader that stops keeps its role among voters that hang");
     release_all();
   }
 
@@ -213,6 +214,12 @@ private:
     };
     hang_all_but(last);
     expect(!is_removed(), "L26: the last voter that can serve is removed");
+    way_quality far;
+    far.least_delay = far.most_delay = timeout / 5; // So the next leader has a quorum before that voter has replied.
+    for (const auto id : ids_)
+      network_.set_quality(ids_[last], id, far);
+    runtime_.post<std::string>(node(last).peer(), hand_over{nobody, handover_reason::stopping});
+    expect(!is_removed(), "L26: a new leader removes the last voter that can serve");
     hang(last);
     expect(is_removed() || is_removed() || is_removed(), "L26: a voter that hangs cannot be removed");
   }
