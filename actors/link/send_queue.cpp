@@ -34,6 +34,8 @@ bool send_queue::may_pass(const encoded_message& message, log_index previous) co
 
 void send_queue::add(encoded_message message, log_index previous) {
   bytes_ += frame_bytes(message);
+  if (message.type == message_type::forward_reply)
+    answer_bytes_ += frame_bytes(message);
   if (may_pass(message, previous))
     return short_ones_.push_back(std::move(message));
   if (has_entries(message))
@@ -58,6 +60,8 @@ void send_queue::take(std::vector<char>& out, std::size_t enough) {
 }
 
 void send_queue::begin(std::vector<char>& out, encoded_message message) {
+  if (message.type == message_type::forward_reply)
+    answer_bytes_ -= frame_bytes(message);
   if (has_entries(message)) {
     const auto waiting = entries_.find(message.group);
     waiting->second.pop_front();

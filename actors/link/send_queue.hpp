@@ -33,6 +33,8 @@ public:
 
   /// All that waits, as it will be on the wire.
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  /// The part of that in replies to forwards that have not begun to leave.
+  [[nodiscard]] std::size_t answer_bytes() const { return answer_bytes_; }
 
 private:
   [[nodiscard]] bool may_pass(const encoded_message& message, log_index previous) const;
@@ -45,6 +47,7 @@ private:
   std::deque<encoded_message> long_ones_;
   std::map<group_id, std::deque<log_index>> entries_; ///< What each request with entries that waits stands on.
   std::size_t bytes_ = 0;
+  std::size_t answer_bytes_ = 0;
 };
 
 } // namespace troupe

@@ -97,9 +97,9 @@ void safety_checker::leaves(const peer_message& message) {
   std::visit(
       [&](const auto& m) {
         using type = std::decay_t<decltype(m)>;
-        if constexpr (std::is_same_v<type, timeout_now> || std::is_same_v<type, forward_reply>)
+        if constexpr (std::is_same_v<type, timeout_now>)
           check(m.about, "message");
-        else if constexpr (!std::is_same_v<type, forward>) // It has no term: see `through_relay`.
+        else if constexpr (!std::is_same_v<type, forward> && !std::is_same_v<type, forward_reply>) // They have no term.
           check(m);
       },
       message);
