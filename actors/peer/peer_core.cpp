@@ -12,10 +12,9 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
       session_{peer_, requests_, parts.session}, snapshots_{peer_, parts.recovered, parts.has_state_views,
                                                             parts.snapshots_shorten_replay},
       hashes_{parts.options, parts.is_state_hashed}, is_named_alone_{parts.is_named_alone},
-      levels_{parts.self, parts.levels}, session_start_{session_.exists() ? parts.levels.own.promised : 1,
+      levels_{parts.self, parts.levels}, session_start_{session_.can_number() ? parts.levels.own.promised : 1,
                                                         parts.recovered, parts.options.times.election_timeout_max} {
-  if (session_start_.present() == session_start::phase::unknown)
-    requests_.delay_commands();
+  session_.set_phase(session_start_.present());
   peer_.machine = parts.machine;
   peer_.are_commands_resent = parts.are_commands_resent;
   peer_.is_service_busy = parts.is_service_busy;
@@ -49,6 +48,8 @@ void peer_core::pass_on(raft_output& out) {
     }
   }
   requests_.handle(out);
+  if (out.leadership_ended)
+    session_.end_leadership(*out.leadership_ended);
   if (out.install) {
     snapshots_.note_installed(*out.install);
     feed_.install(*out.install);
@@ -64,7 +65,7 @@ void peer_core::pass_on(raft_output& out) {
 
 // A timer cannot be cancelled. A sooner one gets a new epoch, and a later one is set when the present one fires.
 peer_output peer_core::finish_step() {
-  if (session_.exists() && session_start_.present() != session_start::phase::numbered)
+  if (session_.can_number() && session_start_.present() != session_start::phase::numbered)
     start_session();
   if (state_.leader != nobody && !raft_.is_leader() && applier_watch_.is_due())
     watch_applier(peer_.now - std::min(timer_due_, peer_.now));
@@ -147,26 +148,18 @@ void peer_core::handle(raft_event::stop event) {
 }
 
 void peer_core::start_session() {
-  using phase = session_start::phase;
-  const bool was_unknown = session_start_.present() == phase::unknown;
   const bool is_loading = state_.snapshot && feed_.applied_index() < state_.snapshot->at.index;
   session_start_.step(levels().in_force, state_.leader != nobody && !is_loading, peer_.now);
-  if (!was_unknown || session_start_.present() == phase::unknown)
-    return;
-  for (auto& each : requests_.end_delay(session_start_.present() == phase::numbered)) {
-    const auto deadline = each.who.deadline;
-    session_.submit(std::move(each), deadline);
-  }
+  session_.set_phase(session_start_.present());
 }
 
-// With a session, reads wait for the next leader as commands do.
+// Where commands are numbered, reads wait for the next leader as commands do.
 void peer_core::handle(client_batch&& batch) {
-  const bool has_session = session_start_.present() == session_start::phase::numbered;
   if (session_start_.present() != session_start::phase::unnumbered)
     requests_.handle(keep_operations{});
   if (requests_.awaits_first_leader() && !is_stopped())
     peer_.emit(client_reply{batch.who}); // Otherwise the next batch would begin its wait when this one's ends.
-  if (has_session && batch.what == operation::command)
+  if (batch.what == operation::command)
     session_.submit(std::move(batch));
   else
     requests_.handle(std::move(batch));
@@ -269,6 +262,16 @@ void peer_core::answer_change(const awaiting& who, std::string_view request) {
 }
 
 void peer_core::handle(forward_reply&& reply) {
+  if (reply.refused == 0)
+    requests_.note_answers();
+  if (reply.number == answer_piece_number) {
+    auto whole = long_answer_.add(reply.answers);
+    if (!whole)
+      return;
+    auto& answers = whole->answers;
+    const auto count = static_cast<std::uint32_t>(answers.count());
+    reply = {reply.about, whole->number, whole->offset, 0, count, std::move(answers.bytes), std::move(answers.ends)};
+  }
   if (is_keep_alive(reply)) {
     append_entries heartbeat; // It claims nothing. The real ones wait behind the large answer.
     heartbeat.about = {state_.group, state_.leader, state_.self, state_.term()};

@@ -10,8 +10,8 @@
 #include "actors/peer/policies/hash_schedule.hpp"
 #include "actors/peer/policies/latency_meter.hpp"
 #include "actors/peer/policies/snapshot_schedule.hpp"
-#include "actors/requests/session_start.hpp"
 #include "messages/founding.hpp"
+#include "messages/long_answers.hpp"
 #include "messages/program.hpp"
 
 namespace troupe {
@@ -140,7 +140,11 @@ private:
   void handle(const fetch_entries& request) { feed_.handle(request); }
   void handle(const log_read& read) { feed_.handle(read); }
   void handle(applied report);
-  void handle(const applier_progress& report) { applier_watch_.handle(report); }
+  void handle(const applier_progress& report) {
+    applier_watch_.handle(report);
+    if (!report.answers_probe)
+      requests_.note_progress();
+  }
   void propose_due_hash();
   void handle(evaluation_begun event) { evaluations_.handle(event); }
   void handle(entries_evaluated&& result) { evaluations_.handle(std::move(result)); }
@@ -191,6 +195,7 @@ private:
   peer_context peer_;
   client_requests requests_{peer_};
   node_session session_;
+  answer_joiner long_answer_;
   apply_feed feed_{peer_, requests_, session_};
   evaluations evaluations_{peer_};
   applier_watch applier_watch_{peer_};

@@ -1,5 +1,6 @@
 #include "actors/requests/client_requests.hpp"
 
+#include "messages/full_link.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
 #include "messages/wire.hpp"
@@ -127,7 +128,7 @@ void client_requests::handle(client_batch batch) {
   if (peer_.core.is_stopped())
     return refuse(batch.who, refusal::stopped);
   // What has waited for the first leader may still be sent back, and must not be overtaken.
-  if (!keeps_for_later_leaders_ && !awaits_first_leader() && kept_.empty() && forwarded_.empty())
+  if (!keeps_new_batches() && kept_.empty() && forwarded_.empty())
     keeps_ = false;
   batch.who.count = batch.block.count;
   batch.who.deadline = peer_.now + options_.client_deadline;
@@ -135,20 +136,42 @@ void client_requests::handle(client_batch batch) {
     peer_.emit(client_reply{batch.who}); // If this one has to wait, the next one may not have to.
     if (const auto at = peer_.core.confirmed_at(peer_.now);
         at && (peer_.now - *at <= batch.reads.max_age || TROUPE_MUTANT(stale_read_of_any_age)))
-      return peer_.emit(answer_queries{peer_.state.commit, batch.who, batch.block,
-                                       peer_.log_time() - batch.reads.max_age / std::chrono::microseconds{1}});
+      return read_here({peer_.state.commit, batch.who, batch.block,
+                        peer_.log_time() - batch.reads.max_age / std::chrono::microseconds{1}});
   }
-  kept_.empty() && !awaits_earlier() && !is_delayed(batch) ? offer(std::move(batch)) : keep(std::move(batch));
+  if (kept_.empty() && !awaits_earlier(batch))
+    return offer(std::move(batch));
+  keeps_ = true;
+  keep(std::move(batch));
+}
+
+void client_requests::read_here(answer_queries reads) {
+  lag_.note_reads();
+  peer_.emit(std::move(reads));
 }
 
 void client_requests::handle_forwarded(client_batch batch) {
   const auto who = batch.who;
+  if (batch.what == operation::query)
+    set_refusal_for_full_link(batch.who.about, refusal::busy);
+  else if (!has_header(batch.block) && !peer_.are_commands_resent)
+    set_refusal_for_full_link(batch.who.about, refusal::uncertain);
   if (!peer_.core.is_stopped() && (batch.asks_for_index || is_of_clients(batch)))
     if (const auto why = take_as_leader(std::move(batch)))
       refuse(who, *why);
 }
 
 // -- as leader -------------------------------------------------------------------------------------------------------
+
+// New entries and reads wait for the next flush. So such a step has no output but its refusal.
+template <class Event>
+std::optional<refusal> client_requests::ask_raft(const Event& event) {
+  const auto out = peer_.core.step(event, peer_.now);
+  TROUPE_ASSERT(out.send.empty() && out.writes.empty() && out.facts.empty() && !out.news && !out.commit_advanced
+                    && !out.leadership_ended && out.confirmed_reads.empty() && out.failed_reads.empty(),
+                "taking an operation has no other effect");
+  return out.refused;
+}
 
 // A refusal carries no cause. The sender's node learns of full disks from reports, which a refusal may overtake.
 // So senders first try again for a moment. Meanwhile a leader whose own disk is full usually hands over, too.
@@ -177,7 +200,7 @@ std::optional<refusal> client_requests::propose(const Event& event, block_size s
       && (peer_.has_too_many_effects
           || !unapplied_.has_room(size.memory, limits.uncommitted_bytes + limits.apply_backlog_bytes)))
     return refusal::busy;
-  const auto why = peer_.core.step(event, peer_.now).refused;
+  const auto why = ask_raft(event);
   if (!why)
     unapplied_.accept(last_accepted(), size.memory);
   return why;
@@ -200,7 +223,7 @@ std::optional<refusal> client_requests::take_as_leader(client_batch batch) {
   if (!reads_.empty() && read_bytes_ + batch.bytes() > options_.limits.waiting_read_bytes)
     return refusal::busy;
   const raft_event::read read{++ticket_, batch.asks_for_index ? who.about.to : nobody, batch.follower_term};
-  const auto why = peer_.core.step(read, peer_.now).refused;
+  const auto why = ask_raft(read);
   if (!why)
     read_bytes_ += reads_.emplace(ticket_, std::move(batch)).first->second.bytes();
   return why;
@@ -225,11 +248,11 @@ void client_requests::lose_to_snapshot(log_index index) {
   unapplied_.applied_up_to(index);
 }
 
-void client_requests::note_applied(log_index index) {
+void client_requests::note_applied(log_index index, duration took) {
+  lag_.note_applied(took);
   unapplied_.applied_up_to(applied_ = index);
   answer_applied_reads();
-  if (peer_.state.clock.has_wall() && peer_.core.is_leader())
-    offer_kept(); // They may have waited for log time.
+  offer_kept();
 }
 
 void client_requests::handle(const raft_output& out) {
@@ -285,41 +308,22 @@ void client_requests::keep(client_batch batch) {
     batch.who.deadline = std::min(batch.who.deadline, led_until_ + options_.client_deadline);
   if (!keeps_ || batch.who.deadline <= peer_.now)
     return refuse(batch.who, refusal::no_leader);
-  if (!kept_totals_.has_room(batch, options_.limits.forwarded_bytes))
+  if (!batch.is_of_port && !kept_totals_.has_room(batch.bytes(), options_.limits.forwarded_bytes))
     return refuse(batch.who, refusal::busy);
+  if (batch.is_of_port && kept_.size() < most_waiting_batches) // See `node_session::submit`.
+    peer_.emit(client_reply{batch.who});
   look_later();
   kept_totals_.add(kept_.emplace_back(std::move(batch)));
 }
 
 void client_requests::offer_kept() {
   while (!kept_.empty() && peer_.state.leader != nobody && !peer_.core.is_handing_over() && peer_.now >= retries_at_
-         && !awaits_earlier() && !is_delayed(kept_.front()) && !waits_for_time(kept_.front())) {
+         && !awaits_earlier(kept_.front())) {
     auto batch = std::move(kept_.front());
     kept_.pop_front();
     kept_totals_.remove(batch);
     offer(std::move(batch));
   }
-}
-
-std::vector<client_batch> client_requests::end_delay(bool to_session) {
-  std::vector<client_batch> commands;
-  for (auto& each : std::exchange(kept_, {}))
-    if (to_session && is_delayed(each))
-      kept_totals_.remove(commands.emplace_back(std::move(each)));
-    else
-      kept_.push_back(std::move(each));
-  delays_commands_ = false;
-  offer_kept();
-  return commands;
-}
-
-bool client_requests::holds_commands() const {
-  return kept_totals_.of_commands + forwarded_.totals().of_commands > 0;
-}
-
-bool client_requests::waits_for_time(const client_batch& batch) {
-  return batch.what == operation::command && peer_.core.is_leader()
-      && peer_.core.step(raft_event::check_time{}, peer_.now).refused.has_value();
 }
 
 void client_requests::look_later() {
@@ -330,16 +334,15 @@ void client_requests::look_later() {
 void client_requests::tick() {
   looks_at_ = peer_.now + options_.times.heartbeat;
   refuse(line_.take_overdue(peer_.state.commit, peer_.now), refusal::uncertain); // They stay in the log.
-  for (auto& each : forwarded_)
-    if (each.what == operation::command && !each.is_refused)
-      overtime_.extend(each.number, each.who, peer_.own_progress(), peer_.now);
   lose_forwards([&](const auto& each) { return peer_.now >= std::min(each.who.deadline, each.heard_until); });
   give_slow_reads_to_leader();
+  const bool is_served = peer_.state.leader != nobody && !peer_.core.is_handing_over() && peer_.now >= retries_at_
+      && !forwarded_.has_refused();
   std::erase_if(kept_, [&](const client_batch& each) {
     if (each.who.deadline > peer_.now)
       return false;
     kept_totals_.remove(each);
-    refuse(each.who, refusal::no_leader);
+    refuse(each.who, is_served && each.is_of_port ? refusal::busy : refusal::no_leader);
     return true;
   });
   offer_kept();
@@ -347,7 +350,7 @@ void client_requests::tick() {
 
 void client_requests::close() {
   for (const auto& each : forwarded_.take_if([](const auto&) { return true; }))
-    refuse(each.who, each.is_refused ? refusal::stopped : each.when_lost());
+    refuse(each.who, each.is_refused ? refusal::stopped : refusal::no_leader);
   for (const auto& each : std::exchange(kept_, {}))
     refuse(each.who, refusal::stopped);
   refuse(line_.take_behind(log_index{}), refusal::uncertain);

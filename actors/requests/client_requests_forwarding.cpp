@@ -1,5 +1,5 @@
-// What a follower does with its clients' requests. Commands go to the leader. For reads it asks only for the index
-// (thesis 6.4), and answers them itself.
+// What a follower does with its clients' reads. Either the leader answers them, or the follower asks only for the
+// index (thesis 6.4), and answers them itself.
 #include "actors/requests/client_requests.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/wire.hpp"
@@ -20,11 +20,12 @@ std::optional<log_position> decode_read_index(std::string_view answer) {
 void client_requests::forward_to_leader(client_batch batch) {
   if (batch.bytes() > options_.limits.proposal_bytes)
     return refuse(batch.who, refusal::too_large);
-  if (!forwarded_.totals().has_room(batch, options_.limits.forwarded_bytes))
+  if (!forwarded_.totals().has_room(batch.bytes(), options_.limits.forwarded_bytes))
     return refuse(batch.who, refusal::busy);
   forwarded_batch next{std::move(batch), ++last_number_, {peer_.state.leader, peer_.state.term()}};
   // Reads that are under way together go one way: the leader's state may be ahead of this node's, or behind it.
-  next.is_read_here = next.reads_locally() && peer_.now >= leader_reads_until_ && !forwarded_.has_reads_at_leader();
+  next.is_read_here = next.reads_locally() && peer_.now >= leader_reads_until_ && !has_reads_at_leader();
+  next.asked_from = next.who.offset;
   if (next.is_read_here)
     next.index_asked_at = peer_.now;
   send(next);
@@ -33,10 +34,20 @@ void client_requests::forward_to_leader(client_batch batch) {
   forwarded_.add(std::move(next));
 }
 
-void client_requests::send(const forwarded_batch& batch) {
+void client_requests::send(forwarded_batch& batch) {
   const envelope about{peer_.state.group, peer_.state.self, batch.to.first, {}};
+  auto block = batch.block;
+  // Only a batch that is alone is asked in parts. So no later one is answered before its rest.
+  if (batch.is_of_port && !batch.is_read_here && block.count > most_open_reads_ && forwarded_.empty()) {
+    block.count = static_cast<std::uint32_t>(most_open_reads_);
+    block.payload = block.payload.part(0, bytes_of_first(block.payload, block.count));
+  }
+  batch.asked_count = block.count;
+  batch.answers_before = answers_seen_;
+  if (batch.reads_locally() && !batch.is_read_here)
+    newest_at_leader_ = batch.number;
   if (!batch.is_read_here)
-    return peer_.emit(forward{about, batch.number, batch.what, batch.block});
+    return peer_.emit(forward{about, batch.number, batch.what, std::move(block)});
   // With its term, this node counts toward the read's quorum (docs/decisions/0046-follower-reads.md).
   const auto& state = peer_.state;
   const bool counts =
@@ -75,6 +86,10 @@ void client_requests::take_answers(forward_reply& reply) {
     if (batch->to == led_by_) // It may take them yet, if it stays.
       retries_at_ = peer_.now + options_.times.heartbeat;
     forwarded_.note_refused(*batch);
+  } else if (why == refusal::busy && batch->is_of_port && answers_seen_ > batch->answers_before) {
+    // Answers have come since the request, so they may have filled the link. Otherwise a limit of the leader is met.
+    most_open_reads_ = std::max<std::size_t>(std::min(most_open_reads_, forwarded_.totals().operations) / 2, 1);
+    ask_again(*batch);
   } else if (reply.refused != 0) {
     if (why == refusal::uncertain)
       refuse(forwarded_.take_refused_before(*batch), refusal::no_leader);
@@ -89,9 +104,31 @@ void client_requests::take_answers(forward_reply& reply) {
     refuse(forwarded_.take_refused_before(*batch), refusal::no_leader);
     const auto count = static_cast<std::uint32_t>(reply.ends.size());
     peer_.emit(client_reply{batch->who, answer_list{std::move(reply.answers), std::move(reply.ends)}});
-    if (batch->what == operation::command)
-      overtime_.note_answer(batch->number, peer_.now);
+    const bool ends_request = batch->who.offset + count >= batch->asked_from + batch->asked_count;
+    const bool has_rest = batch->asked_count < batch->block.count;
+    if (batch->reads_locally())
+      leader_read_at_ = peer_.now;
+    if (ends_request && batch->number == newest_at_leader_)
+      newest_at_leader_ = 0;
+    if (ends_request && most_open_reads_ != SIZE_MAX)
+      most_open_reads_ += (batch->asked_count + 1) / 2;
     forwarded_.note_answered(*batch, count);
+    if (ends_request && has_rest)
+      ask_again(*batch);
+  }
+}
+
+// The port's later reads go again, too. Otherwise they would show an older state than this one.
+void client_requests::ask_again(const forwarded_batch& batch) {
+  if (forwarded_.is_overtaken(batch))
+    return refuse(forwarded_.take(batch.number).who, refusal::busy);
+  keeps_ = true;
+  const auto is_meant = [from = batch.number](const auto& each) { return each.is_of_port && each.number >= from; };
+  for (auto again = forwarded_.take_if(is_meant); !again.empty(); again.pop_back()) {
+    auto& last = again.back();
+    const auto answered = last.who.offset - last.asked_from;
+    last.block = {last.block.count - answered, without_first(last.block.payload, answered)};
+    kept_totals_.add(kept_.emplace_front(std::move(last)));
   }
 }
 
@@ -102,20 +139,27 @@ void client_requests::answer_applied_reads() {
     if (next->is_refused || !index || (*index > applied_ && !TROUPE_MUTANT(reads_before_apply)))
       return;
     auto ready = forwarded_.take(next->number);
-    peer_.emit(answer_queries{*index, std::move(ready.who), std::move(ready.block), peer_.log_time()});
+    read_here({*index, std::move(ready.who), std::move(ready.block), peer_.log_time()});
   }
 }
 
 // This node lags, a message is lost, or the leader is too old to name an index. Distance is none of these.
 // An index that needs a round may take twice as long as the last one.
 void client_requests::give_slow_reads_to_leader() {
+  const auto& times = options_.times;
+  if (lag_.is_present(applied_)) { // The applier then needs a moment for the entries that have waited.
+    keeps_reads_until_ = peer_.now + 2 * times.heartbeat;
+    leader_reads_until_ = std::min(leader_reads_until_, peer_.now);
+  }
+  if (has_reads_at_leader() && peer_.now >= std::max(leader_reads_until_, leader_read_at_) + times.election_timeout_max)
+    leader_reads_until_ = peer_.now + times.election_timeout_max; // They seem lost, so later ones wait no longer.
   const auto reply_takes = index_took_ ? 2 * *index_took_ : options_.times.election_timeout_min;
   const auto is_slow = [&](const forwarded_batch& each) {
     const auto due = each.index ? each.index_came_at : each.index_asked_at.value_or(peer_.now) + reply_takes;
     const bool is_ready = each.index && *each.index <= applied_; // It waits only for an earlier batch.
     return each.is_read_here && !is_ready && peer_.now >= due + options_.times.heartbeat;
   };
-  if (std::ranges::none_of(forwarded_, is_slow))
+  if (peer_.now < keeps_reads_until_ || std::ranges::none_of(forwarded_, is_slow))
     return;
   index_took_ = index_took_.value_or(duration::zero()); // A leader that never replies costs the long wait only once.
   leader_reads_until_ = peer_.now + options_.times.election_timeout_max;
@@ -134,25 +178,17 @@ void client_requests::handle(const link_sighting& seen) {
   lose_forwards([&](const auto& each) { return each.to != led_by_ && each.to.first == seen.peer; });
 }
 
-// Lost commands may have been carried out. Queries have no effect, so the next leader can answer them as well.
+// Queries have no effect, so the next leader can answer them as well.
 // A read at the present leader is lost only by its deadline.
 void client_requests::lose_forwards(const std::function<bool(const forwarded_batch&)>& is_lost) {
-  const forwarded_batch* last_uncertain = nullptr;
   for (auto& each : forwarded_)
-    if (each.what == operation::command && !each.is_refused && is_lost(each))
-      last_uncertain = &each;
-    else if (keeps_ && !each.is_read_at(led_by_) && forwarded_.can_go_again(each) && is_lost(each))
+    if (keeps_ && !each.is_read_at(led_by_) && forwarded_.can_go_again(each) && is_lost(each))
       forwarded_.note_refused(each);
-  if (last_uncertain != nullptr)
-    refuse(forwarded_.take_refused_before(*last_uncertain), refusal::no_leader);
   const auto is_over = [&](const auto& each) {
     return is_lost(each) && (!each.is_refused || peer_.now >= each.who.deadline);
   };
   for (const auto& each : forwarded_.take_if(is_over))
-    if (each.is_read_at(led_by_))
-      refuse(each.who, refusal::not_ready);
-    else
-      refuse(each.who, each.is_refused ? refusal::no_leader : each.when_lost());
+    refuse(each.who, each.is_read_at(led_by_) ? refusal::not_ready : refusal::no_leader);
   keep_refused();
 }
 
@@ -163,8 +199,19 @@ void client_requests::keep_refused() {
 }
 
 // An earlier batch may yet be sent back, and no later one may overtake it. So all open batches have one leader.
-bool client_requests::awaits_earlier() const {
-  return keeps_ && !forwarded_.empty() && (forwarded_.has_refused() || forwarded_.begin()->to != led_by_);
+// Local reads return from the leader once this node has caught up. They wait for those that the leader still has.
+bool client_requests::awaits_earlier(const client_batch& batch) const {
+  if (forwarded_.empty())
+    return false;
+  if (forwarded_.has_refused() || forwarded_.begin()->to != led_by_)
+    return keeps_;
+  if (batch.reads_locally() && has_reads_at_leader() && peer_.now >= leader_reads_until_
+      && (peer_.state.backlog.waited(peer_.now) < options_.times.heartbeat || peer_.now < keeps_reads_until_))
+    return true;
+  const auto& open = forwarded_.totals();
+  return batch.is_of_port
+      && (!open.has_room(batch.bytes(), options_.limits.forwarded_bytes)
+          || open.operations + batch.block.count > most_open_reads_);
 }
 
 } // namespace troupe

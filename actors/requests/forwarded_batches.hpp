@@ -1,64 +1,24 @@
 /// \file
-/// Batches that a follower has forwarded to the leader, and whose end it has not heard yet.
+/// Reads for which a follower has asked the leader, and which have not ended yet.
 #pragma once
 
-#include "messages/application.hpp"
+#include "actors/requests/client_batch.hpp"
 
 #include <algorithm>
 #include <array>
-#include <functional>
 #include <list>
 #include <map>
 #include <set>
 
 namespace troupe {
 
-/// Operations that a client has submitted together.
-struct client_batch {
-  awaiting who;
-  operation what = operation::command;
-  entry_block block = {};
-  read_policy reads = {};
-  bool asks_for_index = false;    ///< A follower wants only the read index.
-  term_number follower_term = {}; ///< See `forwarded::index_request`.
-  bool is_barrier = false;        ///< A read that only this node's applier may answer. Its block is an index request.
-
-  [[nodiscard]] std::size_t bytes() const { return block.payload.size(); }
-  [[nodiscard]] bool reads_locally() const {
-    return what == operation::query && reads.what != read_policy::kind::leader;
-  }
-};
-
-/// A batch's record takes about 500 bytes besides its encoding. So each queue of batches bounds their number, too.
-inline constexpr std::size_t most_waiting_batches = std::size_t{1} << 17;
-
-/// The totals of a queue of batches.
-struct batch_totals {
-  std::size_t batches = 0;
-  std::size_t bytes = 0;
-  std::size_t of_commands = 0;
-  std::size_t of_local_reads = 0;
-
-  void add(const client_batch& batch) { change(batch, std::plus{}); }
-  void remove(const client_batch& batch) { change(batch, std::minus{}); }
-  /// A batch that is alone always fits.
-  [[nodiscard]] bool has_room(const client_batch& batch, std::size_t most_bytes) const {
-    return batches == 0 || (batches < most_waiting_batches && bytes + batch.bytes() <= most_bytes);
-  }
-
-private:
-  void change(const client_batch& batch, const auto& by) {
-    *this = {by(batches, 1U), by(bytes, batch.bytes()), by(of_commands, batch.what == operation::command),
-             by(of_local_reads, batch.reads_locally())};
-  }
-};
-
-using leader_term = std::pair<peer_id, term_number>;
-
 /// Answers come in order, in parts: `who.offset` counts them. Only `forwarded_batches` changes its flags.
 struct forwarded_batch : client_batch {
   std::uint64_t number = 0;
   leader_term to = {};
+  std::uint32_t asked_from = 0;               ///< The offset at which `block` begins.
+  std::uint32_t asked_count = 0;              ///< The leader was asked for so many of its reads.
+  std::uint64_t answers_before = 0;           ///< So many replies with answers had come by then.
   bool is_refused = false;                    ///< Its leader leads no more, and has certainly not taken it.
   instant heard_until = instant::max();       ///< A former leader's answer is awaited no longer than this.
   std::optional<instant> index_asked_at = {}; ///< When the leader was asked for the read index.
@@ -67,12 +27,7 @@ struct forwarded_batch : client_batch {
   bool is_read_here = false;                  ///< This node answers the batch, once it has applied that index.
 
   /// Returns whether this is a read that the leader `present` may still answer.
-  [[nodiscard]] bool is_read_at(const leader_term& present) const {
-    return what == operation::query && !is_refused && to == present;
-  }
-  [[nodiscard]] refusal when_lost() const {
-    return what == operation::command ? refusal::uncertain : refusal::no_leader;
-  }
+  [[nodiscard]] bool is_read_at(const leader_term& present) const { return !is_refused && to == present; }
 };
 
 /// In the order of their numbers, which rise. A refused batch may go to the next leader, but not behind a later one
@@ -101,16 +56,19 @@ public:
   /// The batch whose next part that is. Null: the reply is stale.
   [[nodiscard]] forwarded_batch* find(std::uint64_t number, std::uint32_t offset) {
     const auto found = places_.find(number);
-    return found != places_.end() && found->second->who.offset == offset ? &*found->second : nullptr;
+    return found != places_.end() && found->second->who.offset == found->second->asked_from + offset ? &*found->second : nullptr;
   }
   /// Returns the oldest batch that this node answers, or null.
   [[nodiscard]] forwarded_batch* first_read_here() {
     return read_here_.empty() ? nullptr : &*places_.at(*read_here_.begin());
   }
 
-  /// A query cannot, once a later one was answered. The next leader may know more, and time would seem to go back.
+  /// Returns whether a later batch was answered. If this one went again, time would seem to go back.
+  [[nodiscard]] bool is_overtaken(const forwarded_batch& batch) const {
+    return batch.number < lanes_.at(lane_of(batch)).last_answered;
+  }
   [[nodiscard]] bool can_go_again(const forwarded_batch& batch) const {
-    return batch.who.offset == 0 && batch.number >= lanes_.at(lane_of(batch)).last_answered_query;
+    return batch.who.offset == batch.asked_from && !is_overtaken(batch);
   }
 
   void note_refused(forwarded_batch& batch) {
@@ -146,8 +104,8 @@ public:
 
   /// So many more of its operations are answered. It goes with the last.
   void note_answered(forwarded_batch& batch, std::uint32_t count) {
-    if (auto& last = lanes_.at(lane_of(batch)).last_answered_query; batch.what == operation::query)
-      last = std::max(last, batch.number);
+    auto& last = lanes_.at(lane_of(batch)).last_answered;
+    last = std::max(last, batch.number);
     batch.who.offset += count;
     if (batch.who.offset >= batch.who.count)
       take(batch.number);
@@ -180,20 +138,20 @@ public:
   }
 
 private:
-  /// Batches whose order matters. A client never has a command and a query under way, nor queries of two policies.
+  /// Batches whose order matters. A client never has queries of two policies under way.
   struct lane {
     std::set<std::uint64_t> refused;
-    std::uint64_t last_answered_query = 0;
+    std::uint64_t last_answered = 0;
   };
   [[nodiscard]] static std::size_t lane_of(const client_batch& batch) {
-    return batch.what == operation::command ? 0 : 1 + static_cast<std::size_t>(batch.reads.what);
+    return static_cast<std::size_t>(batch.reads.what);
   }
 
   batch_totals totals_;
   std::map<std::uint64_t, iterator> places_;
   std::set<std::uint64_t> unrefused_;
   std::set<std::uint64_t> read_here_;
-  std::array<lane, 4> lanes_;
+  std::array<lane, 3> lanes_;
 };
 
 } // namespace troupe

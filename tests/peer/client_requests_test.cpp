@@ -1,5 +1,5 @@
 // What becomes of clients' operations while leaders come and go, links break, and answers come late or never.
-#include "actors/requests/client_requests.hpp"
+#include "actors/requests/node_session.hpp"
 #include "tests/cores/lone_peer.hpp"
 #include "tests/peer/leader_parts.hpp"
 
@@ -19,13 +19,16 @@ std::uint64_t batch_in(const forward& m) {
   return std::stoull(std::string{(*entry_iterator{m.block.payload.view(), {}}).content});
 }
 
-/// Node 1 with its clients' requests. Nodes 2 and 3 get what it forwards, each over a link of its own.
+/// Node 1 with its clients' requests, at feature level 1. Nodes 2 and 3 get what it forwards, each over a link of its
+/// own.
 class node_with_clients {
 public:
   node_with_clients() {
     core_.on_output = [this](const raft_output& out) {
       peer_.now = core_.now();
       requests_.handle(out);
+      if (out.leadership_ended)
+        session_.end_leadership(*out.leadership_ended);
       settle();
     };
     requests_.handle(keep_operations{});
@@ -35,7 +38,8 @@ public:
   std::uint64_t submits(operation what) {
     unaccepted_[what] = ++submitted_;
     const awaiting who{nullptr, submitted_, 1};
-    requests_.handle(client_batch{who, what, single_entry(entry_kind::command, std::to_string(submitted_))});
+    const client_batch batch{who, what, single_entry(entry_kind::command, std::to_string(submitted_))};
+    what == operation::command ? session_.submit(batch) : requests_.handle(batch);
     settle();
     return submitted_;
   }
@@ -50,6 +54,8 @@ public:
       core_.wait(20ms);
       if (requests_.deadline() <= core_.now())
         requests_.tick();
+      if (session_.deadline() <= core_.now())
+        session_.tick();
       settle();
     }
   }
@@ -70,7 +76,8 @@ public:
       reply.answers = std::move(yes.bytes);
       reply.ends = std::move(yes.ends);
     }
-    requests_.handle(reply);
+    if (!session_.handle(reply))
+      requests_.handle(reply);
     settle();
   }
 
@@ -102,6 +109,13 @@ private:
 
   /// Carries the output out. What this node takes as leader is committed at once.
   void settle() {
+    session_.send();
+    for (const auto& run : session_.take_up_to(core_.state().log.last_index())) {
+      answer_list yes;
+      yes.add("yes");
+      session_.handle({run.number, std::move(yes)});
+      on_done(std::get<client_reply>(peer_.out.actions.back()).who.number);
+    }
     for (const auto& action : std::exchange(peer_.out.actions, {}))
       if (const auto* message = std::get_if<peer_message>(&action))
         links[about(*message).to.value()].push_back(std::get<forward>(*message));
@@ -109,15 +123,12 @@ private:
         hear(*reply);
       else if (const auto* request = std::get_if<applier_request>(&action))
         tell(std::get<answer_queries>(*request).who.number, std::nullopt);
-    for (const auto& run : requests_.take_up_to(core_.state().log.last_index())) {
-      on_done(run.number);
-      tell(run.number, std::nullopt);
-    }
   }
 
   lone_peer core_;
   peer_context peer_{core_.core(), core_.state(), core_.now()};
   client_requests requests_{peer_};
+  node_session session_{peer_, requests_, {}};
   std::map<operation, std::uint64_t> unaccepted_;
   std::uint64_t submitted_ = 0;
 };
@@ -133,7 +144,7 @@ SCENARIO("what a leader that is cut off may not have done goes to the next one")
   REQUIRE(node.links[2].size() == 3);
   node.is_answered(node.links[2][1], refusal::no_leader);
   node.hears_of_leader(3, 2);
-  CHECK(node.links[3].empty()); // Node 2 may yet say what became of the first.
+  CHECK(node.links[3].empty()); // Node 2 may yet reply what became of the first, and of the query.
   for (int i = 0; i < 12; ++i) {
     node.waits(100ms);
     node.hears_of_leader(3, 2);

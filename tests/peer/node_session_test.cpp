@@ -23,16 +23,19 @@ public:
     core_.on_output = [this](const raft_output& out) {
       peer_.now = core_.now();
       requests_.handle(out);
+      if (out.leadership_ended)
+        session_.end_leadership(*out.leadership_ended);
     };
     requests_.begin();
     follow(2, 1);
   }
 
-  void submit(std::string_view letters) {
+  void set_phase(session_start::phase present) { session_.set_phase(present); }
+  void submit(std::string_view letters, bool is_of_port = false) {
     entry_block_builder block;
     for (const auto letter : letters)
       block.add(entry_kind::command, std::string(1, letter));
-    session_.submit({{nullptr, ++submitted_}, operation::command, block.take()});
+    session_.submit({.who = {nullptr, ++submitted_}, .block = block.take(), .is_of_port = is_of_port});
     finish_step();
   }
   void follow(std::uint64_t id, std::uint64_t term) {
@@ -101,7 +104,7 @@ public:
     finish_step();
   }
 
-  /// Returns the copies since the last call, such as `to 2: 3 ack 1 cd`.
+  /// Returns the copies since the last call, such as `to 2: 3 ack 1 cd`, or `to 2: cd` without a header.
   lines sent() { return std::exchange(sent_, {}); }
   /// Returns the replies since the last call: batch, offset, and answers or refusal.
   lines received() { return std::exchange(received_, {}); }
@@ -118,9 +121,13 @@ private:
 
   void record(const forward& copy) {
     entry_iterator next{copies_.emplace_back(copy).block.payload.view(), {}};
-    const auto header = decode_session_header((*next).content).value();
-    auto line = fact::of({}, "to ", copy.about.to, ": ", header.first, " ack ", header.ack, " ").what;
-    for (++next; next != entry_iterator{}; ++next)
+    auto line = fact::of({}, "to ", copy.about.to, ": ").what;
+    if (has_header(copy.block)) {
+      const auto header = decode_session_header((*next).content).value();
+      line += fact::of({}, header.first, " ack ", header.ack, " ").what;
+      ++next;
+    }
+    for (; next != entry_iterator{}; ++next)
       line += (*next).content;
     sent_.push_back(line);
   }
@@ -153,6 +160,16 @@ private:
   lines sent_;
   lines received_;
 };
+
+using phase = session_start::phase;
+constexpr bool of_port = true;
+
+/// Two batches of one command fill the way to the leader.
+peer_options with_little_room() {
+  peer_options options;
+  options.limits.forwarded_bytes = 2 * (entry_overhead_bytes + 1);
+  return options;
+}
 
 } // namespace
 
@@ -328,6 +345,117 @@ TEST_CASE("A session keeps to the bounds on a proposal and on forwarded bytes, w
   CHECK(node.received() == lines{"1@0 too_large", "3@0 busy"});
   node.lead();
   CHECK(node.log_entries() == 4);
+}
+
+TEST_CASE("At level 1 a session sends no header, and no second copy of what may have run") {
+  numbering_node node;
+  node.set_phase(phase::unnumbered);
+  node.submit("ab");
+  node.answer(0, "A");
+  node.wait(3s);
+  node.follow(3, 2);
+  CHECK(node.sent() == lines{"to 2: ab"});
+  CHECK(node.received() == lines{"1@0 A", "1@1 uncertain"});
+}
+
+TEST_CASE("Numbered commands wait for the plain ones that a leader may send back") {
+  numbering_node node;
+  node.set_phase(phase::unknown);
+  node.submit("a");
+  CHECK(node.sent().empty());
+  node.set_phase(phase::unnumbered);
+  node.submit("b");
+  node.set_phase(phase::numbered);
+  node.submit("c");
+  CHECK(node.sent() == lines{"to 2: a", "to 2: b"});
+  node.answer(0, "A");
+  node.refuse(1, refusal::no_leader);
+  node.wait(20ms);
+  CHECK(node.sent() == lines{"to 2: 2 ack 2 b", "to 2: 3 ack 2 c"});
+}
+
+TEST_CASE("A refusal follows the answers of a split batch, and none comes behind it") {
+  for (const auto present : {phase::unnumbered, phase::numbered}) {
+    numbering_node node;
+    node.set_phase(present);
+    node.lead();
+    node.submit("abc");
+    node.commit_all();
+    node.apply(1, "A");
+    node.stop();
+    node.apply(2, "B");
+    CHECK(node.received() == lines{"1@0 A", "1@1 uncertain"});
+  }
+}
+
+TEST_CASE("A port's batches wait for room in their order, and get more time while earlier ones finish") {
+  for (const auto present : {phase::unnumbered, phase::numbered}) {
+    numbering_node node{with_little_room()};
+    node.set_phase(present);
+    for (const auto* letters : {"a", "b", "c", "d", "e"})
+      node.submit(letters, of_port);
+    node.submit("f");
+    CHECK(node.received() == lines{"6@0 busy"});
+    CHECK(node.sent().size() == 2);
+    node.receive_entry(); // A replica that is behind causes no second copies.
+    for (std::size_t i = 0; i < 5; ++i) {
+      node.wait(4s);
+      node.answer(i, std::string(1, static_cast<char>('A' + i)));
+    }
+    CHECK(node.received() == lines{"1@0 A", "2@0 B", "3@0 C", "4@0 D", "5@0 E"});
+  }
+}
+
+TEST_CASE("A port's batch that has not left by its deadline is busy, and never uncertain") {
+  for (const auto present : {phase::unnumbered, phase::numbered}) {
+    numbering_node node{with_little_room()};
+    node.set_phase(present);
+    for (const auto* letters : {"a", "b"})
+      node.submit(letters, of_port);
+    node.wait(200ms);
+    node.submit("c", of_port);
+    node.wait(5s);
+    CHECK(node.received() == lines{"1@0 uncertain", "2@0 uncertain", "3@0 busy"});
+  }
+}
+
+TEST_CASE("A port's batch that a leader has no room for waits for the one before it, but not for a full disk") {
+  numbering_node node;
+  node.set_phase(phase::unnumbered);
+  node.submit("a", of_port);
+  node.submit("b", of_port);
+  node.refuse(1, refusal::busy);
+  node.wait(1s);
+  CHECK(node.sent().size() == 2);
+  node.answer(0, "A");
+  CHECK(node.sent() == lines{"to 2: b"});
+  node.refuse(2, refusal::busy);
+  CHECK(node.received() == lines{"1@0 A", "2@0 busy"});
+}
+
+TEST_CASE("A port's committed command waits while commands finish, and ends when the applier hangs") {
+  numbering_node node;
+  node.lead();
+  node.submit("a");
+  node.submit("b", of_port);
+  node.commit_all();
+  node.wait(4s);
+  node.note_apply_progress();
+  node.wait(5400ms);
+  CHECK(node.received().empty());
+  node.wait(300ms);
+  CHECK(node.received() == lines{"2@0 uncertain"});
+}
+
+TEST_CASE("A port's command that is lost gets no time from later ones") {
+  numbering_node node;
+  node.set_phase(phase::unnumbered);
+  node.submit("a", of_port);
+  node.wait(4s);
+  node.submit("b", of_port);
+  node.answer(1, "B");
+  node.wait(1200ms);
+  CHECK(node.received() == lines{"2@0 B", "1@0 uncertain"});
 }
 
 } // namespace troupe::node_session_test

@@ -1,7 +1,7 @@
 // What counts as an applier's progress, and how that moves deadlines and limits.
 #include "actors/applier/applier_core.hpp"
 #include "actors/peer/policies/applier_probes.hpp"
-#include "actors/port/batch_deadlines.hpp"
+#include "actors/port/read_deadlines.hpp"
 #include "tests/peer/leader_parts.hpp"
 
 namespace troupe::progress_test {
@@ -313,31 +313,17 @@ TEST_CASE("A forwarded command gets more time only for progress ahead of it") {
   }
 }
 
-TEST_CASE("A port's commands wait while commands finish, and its reads do not") {
-  batch_deadlines deadlines{5s};
-  deadlines.add(1, operation::command, began);
-  deadlines.add(2, operation::query, began + 1s);
-  deadlines.add(3, operation::command, began + 1s);
-  SUBCASE("by their answers") {
-    deadlines.note_answer(1, began + 4s);
-  }
-  SUBCASE("by the peer's state") {
-    deadlines.note_applied(began + 4s);
-  }
-  deadlines.note_answer(2, began + 5s);
-  CHECK(deadlines.take_timer() == began + 6s);
-  CHECK(deadlines.take_overdue(began + 6s).value().number == 2);
-  CHECK_FALSE(deadlines.take_overdue(began + 8s));
-  CHECK(deadlines.take_overdue(began + 9s).value().number == 1);
-  CHECK(deadlines.take_overdue(began + 9s).value().when_overdue == refusal::uncertain);
-}
-
-TEST_CASE("A port's command that hangs gets no time from later ones, which a new leader answers") {
-  batch_deadlines deadlines{5s};
-  deadlines.add(1, operation::command, began);
-  deadlines.add(2, operation::command, began + 4s);
-  deadlines.note_answer(2, began + 4s);
-  CHECK(deadlines.take_overdue(began + 5s).value().number == 1);
+TEST_CASE("A port's reads end by their own deadlines, with one timer") {
+  read_deadlines deadlines{5s};
+  for (const auto number : {1, 2, 3})
+    deadlines.add(number, began + number * 1s);
+  deadlines.forget_before(2);
+  CHECK(deadlines.take_timer() == began + 7s);
+  CHECK_FALSE(deadlines.take_timer());
+  CHECK(deadlines.take_overdue(began + 7s) == 2);
+  CHECK_FALSE(deadlines.take_overdue(began + 7s));
+  deadlines.note_timer();
+  CHECK(deadlines.take_timer() == began + 8s);
 }
 
 } // namespace troupe::progress_test

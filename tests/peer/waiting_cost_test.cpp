@@ -23,6 +23,8 @@ public:
       peer_.now = core_.now();
       requests_.handle(out);
     };
+    if (what == kind::plain_command)
+      session_.set_phase(session_start::phase::unnumbered);
     core_.wait(1ms);
     requests_.handle(keep_operations{});
     requests_.begin();
@@ -66,7 +68,7 @@ public:
       batch.what = operation::command;
     if (what_ == kind::start)
       refusals.push_back(requests_.handle(start{batch.block.payload}).refused);
-    else if (what_ == kind::numbered_command)
+    else if (batch.what == operation::command)
       session_.submit(std::move(batch));
     else
       requests_.handle(std::move(batch));
@@ -144,7 +146,8 @@ TEST_CASE("An operation costs the same while ten times as many wait") {
     for (const auto what : batch_kinds)
       check_cost_is_constant(what, where);
   check_cost_is_constant(kind::start, place::leader); // Others refuse it at once.
-  check_cost_is_constant(kind::numbered_command, place::leader_with_backlog);
+  for (const auto what : {kind::plain_command, kind::numbered_command})
+    check_cost_is_constant(what, place::leader_with_backlog);
 }
 
 TEST_CASE("Small batches that wait are bounded by their number, long before their bytes") {

@@ -240,7 +240,7 @@ TEST_CASE("A story knows of votes that became durable, and of a leader before it
 
 TEST_CASE("What a node decides is told as its log says it, right behind the message that made it") {
   std::uint64_t cuts = 0;
-  over_seeds(10, [&](std::uint64_t seed) {
+  const auto story = [&](std::uint64_t seed) {
     auto options = short_runs();
     options.faults.erase(fault_kind::pause); // Who stands still decides later on what it has heard.
     auto run = plan_run(seed, options);
@@ -260,7 +260,10 @@ TEST_CASE("What a node decides is told as its log says it, right behind the mess
       CHECK(heard->at == logs->at);
       CHECK(heard->content.kind == message_kind::append);
     }
-  });
+  };
+  over_seeds(10, story);
+  for (std::uint64_t seed = 3; cuts == 0 && seed <= 20; ++seed) // A sample of two seeds may have none.
+    story(seed);
   MESSAGE(cuts << " cuts of logs");
   CHECK(cuts > 0);
 }

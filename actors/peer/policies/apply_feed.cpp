@@ -4,6 +4,9 @@
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
 
+#include <algorithm>
+#include <iterator>
+
 namespace troupe {
 
 void apply_feed::feed() {
@@ -53,7 +56,12 @@ void apply_feed::apply(std::vector<entry_batch> batches) {
   fed_ = batches.back().last();
   backlog_.push_back({fed_, bytes});
   backlog_bytes_ += bytes;
-  peer_.emit(apply_entries{std::move(batches), requests_.take_up_to(fed_), session_.awaited()});
+  auto waiting = session_.take_up_to(fed_);
+  if (auto forwarded = requests_.take_up_to(fed_); !forwarded.empty()) {
+    std::ranges::move(forwarded, std::back_inserter(waiting));
+    std::ranges::sort(waiting, {}, &awaiting::first);
+  }
+  peer_.emit(apply_entries{std::move(batches), std::move(waiting), session_.awaited()});
 }
 
 void apply_feed::install(const snapshot_mark& what) {
@@ -62,6 +70,7 @@ void apply_feed::install(const snapshot_mark& what) {
   fed_ = installed_ = what.at.index;
   backlog_.push_back({fed_});
   requests_.lose_to_snapshot(fed_);
+  static_cast<void>(session_.take_up_to(fed_)); // They end when the snapshot is loaded.
   peer_.emit(load_snapshot{what});
 }
 
@@ -69,7 +78,7 @@ void apply_feed::handle(const applied& report) {
   applied_ = std::max(applied_, report.up_to);
   for (; !backlog_.empty() && backlog_.front().last <= applied_; backlog_.pop_front())
     backlog_bytes_ -= backlog_.front().memory_bytes;
-  requests_.note_applied(applied_);
+  requests_.note_applied(applied_, report.took);
   session_.note_applied(applied_);
   feed();
 }
