@@ -71,7 +71,7 @@ duration leader::lag_of(peer_id id) const {
 }
 
 // A new member votes before it has loaded its snapshot. So the last voter that can serve must not leave yet.
-// A voter that hangs or is lost has an endless lag. Nobody is far behind that, so such a voter stays removable.
+// A voter that hangs or is lost has an endless lag. Nobody is far behind that, so such a voter can be removed.
 std::string leader::why_voter_stays(peer_id id, const membership& next) const {
   const auto staying = next.ids().incoming;
   const bool loses_vote = peer_.members().is_voter(id) && std::ranges::count(staying, id) == 0;

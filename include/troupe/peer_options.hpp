@@ -126,6 +126,7 @@ struct peer_options {
   /// After this time an unconfirmed read, or a forwarded request without an answer, ends with an error.
   /// At a `node`, so does an operation that waits for the state machine, one minimum election timeout later.
   /// A committed command gets more time for as long as one command finishes within each such span. A read gets none.
+  /// Work that finishes nothing for this long counts as a hang: 60 s at most, and ten election timeouts at least.
   duration client_deadline = std::chrono::seconds{5};
   /// Seeds every random choice of the peer (election timeouts, vote rounds).
   std::uint64_t seed = 1;
