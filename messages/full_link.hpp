@@ -13,8 +13,8 @@
 
 namespace troupe {
 
-/// No term is that high.
-inline constexpr std::uint64_t full_link_mark = std::uint64_t{1} << 63;
+/// No term gets that high. A transport other than a link leaves the mark in, so the codec must take it.
+inline constexpr std::uint64_t full_link_mark = std::uint64_t{1} << 48;
 
 /// Names the refusal for the replies with this envelope. Without one, a full link drops them.
 inline void set_refusal_for_full_link(envelope& about, refusal why) {

@@ -25,10 +25,13 @@ public:
   time_slices(std::function<instant()> clock, std::function<void()> send_due)
       : clock_{std::move(clock)}, send_due_{std::move(send_due)} {}
 
-  /// Runs `callback()` now, or behind the callbacks that wait.
+  /// Returns whether a callback or a reply's handler may run now.
+  [[nodiscard]] bool has_time() const { return !is_over_ && callbacks_.empty(); }
+
+  /// Runs `callback()` now, or behind the callbacks that wait. It must own what it uses, unless `has_time`.
   template <class Callback>
   void call(Callback callback) {
-    if (is_over_ || !callbacks_.empty())
+    if (!has_time())
       return static_cast<void>(callbacks_.emplace_back(std::move(callback)));
     callback();
     count_step();
@@ -37,7 +40,7 @@ public:
   /// Runs `handle()` for a reply that brings callbacks: now, or behind the callbacks and replies that wait.
   template <class Handler>
   void receive(Handler handle) {
-    if (is_over_ || !callbacks_.empty() || !replies_.empty())
+    if (!has_time() || !replies_.empty())
       return static_cast<void>(replies_.emplace_back(std::move(handle)));
     handle();
   }
