@@ -314,6 +314,7 @@ struct outcome {
   /// Why there is no answer. With `refusal::uncertain` the operation may have been carried out, or may yet be. With any
   /// other refusal it certainly was not. If empty, it was carried out and `answer` is valid.
   /// `not_ready` may have its cause in `answer`: a program version, a query that threw, or bytes that are no message.
+  /// A port's `busy` and `too_large` may name their limit there.
   std::optional<refusal> refused;
   std::string answer;
 

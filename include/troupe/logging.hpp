@@ -19,7 +19,7 @@ namespace troupe {
 ///            sent and did not arrive was lost
 ///
 /// Until this is called, warnings go to stderr, through a logger that spdlog knows as "troupe". Call it before the
-/// first node or peer is made, and give a logger that may be used from any thread and does not block.
+/// first node or peer is made, and give a logger that may be used from any thread and is quick.
 /// The library keeps it until the process has ended, because a node may outlive static objects.
 void log_to(std::shared_ptr<spdlog::logger> logger);
 

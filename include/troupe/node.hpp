@@ -152,11 +152,12 @@ public:
   [[nodiscard]] std::future<outcome> submit(std::string command);
   /// The same with a callback. `then` is called once, on one of the node's threads. It may submit more, and must not
   /// block. If the node has stopped, `then` runs on the caller's thread before this returns.
+  /// Callbacks run in slices of 5 ms, so a burst of short ones delays no heartbeat.
   void submit(std::string command, std::function<void(outcome)> then);
 
   /// Submits commands in their order, at less cost than a `submit` for each. Returns one outcome for each command.
   /// They are no transaction: others may run between them, and some may be refused while later ones run.
-  /// Those that exceed `node_config::gather` are refused as `busy`.
+  /// They wait for room at any node. Those that exceed `node_config::gather` are refused as `busy`.
   [[nodiscard]] std::future<std::vector<outcome>> submit_all(std::vector<std::string> commands);
   /// The same with a callback. It is called once, when all have their outcomes, by the rules of `submit`.
   void submit_all(std::vector<std::string> commands, std::function<void(std::vector<outcome>)> then);

@@ -66,6 +66,7 @@ struct bounds {
   /// more, for those that the state machine has not reached, even if their deadline has passed.
   std::size_t waiting_read_bytes = std::size_t{64} << 20;
   /// Bytes of proposals and reads that a follower has forwarded without a reply yet.
+  /// Beyond it, the operations of a `node` wait, and others are refused.
   std::size_t forwarded_bytes = std::size_t{16} << 20;
 };
 
@@ -125,7 +126,7 @@ struct peer_options {
   std::uint64_t state_hash_entries = 10'000;
   /// After this time an unconfirmed read, or a forwarded request without an answer, ends with an error.
   /// At a `node`, so does an operation that waits for the state machine, one minimum election timeout later.
-  /// A committed command gets more time for as long as one command finishes within each such span. A read gets none.
+  /// A command gets more time for as long as an earlier one finishes within each such span. A read gets none.
   /// Work that finishes nothing for this long counts as a hang: 60 s at most, and ten election timeouts at least.
   duration client_deadline = std::chrono::seconds{5};
   /// Seeds every random choice of the peer (election timeouts, vote rounds).
@@ -134,7 +135,7 @@ struct peer_options {
   /// clocks of a majority, while these agree within 500 ms. If log time is behind, it jumps forward. If it is ahead, it
   /// runs 1 % slower until they meet; see also `state_machine::time_offset`. It never goes back, whoever leads.
   /// A `node` takes the system's clock by default. Without it, a peer's log time begins at 0, and advances only while
-  /// there is a leader. Give it to all peers of a group or to none. The peer's actor calls it.
+  /// there is a leader. Give it to all peers of a group or to none. The peer's actor calls it, so it must be quick.
   std::function<std::int64_t()> wall_clock = {};
   /// The time that `state_machine::evaluate` may take for one request. Later commands wait meanwhile.
   duration evaluation_limit = std::chrono::seconds{1};
@@ -142,7 +143,7 @@ struct peer_options {
   /// Commands that it has accepted before still emit theirs.
   std::size_t effect_bytes = std::size_t{16} << 20;
   /// Returns the time by which a leader counts its `timing::read_lease`. It must run on while the machine is suspended.
-  /// Without it, that is `CLOCK_BOOTTIME`. The peer's actor calls it.
+  /// Without it, that is `CLOCK_BOOTTIME`. The peer's actor calls it, so it must be quick.
   std::function<instant()> lease_clock = {};
   /// The state machine uses `evaluation_limits::watch`, and obeys `is_overdue`. So `evaluation_limit` may exceed
   /// `client_deadline`: the leader reports a long evaluation, and the deadlines of all nodes pause meanwhile.

@@ -225,6 +225,7 @@ public:
 
   /// Returns whether a command is a *request*: it is not deterministic, so the leader evaluates it once, and logs the
   /// result. Must depend on `content` alone: any thread calls it at any time.
+  /// It must be quick, because the event loop calls it for each command.
   /// If the leader gives up on a request, `apply` gets the request itself. It should answer with an error.
   [[nodiscard]] virtual bool needs_evaluation(std::string_view /*content*/) const { return false; }
 
