@@ -471,14 +471,6 @@ void raft::handle(raft_event::flush event) {
     leading()->flush(event.lease_time);
 }
 
-void raft::handle(raft_event::check_time) {
-  if (!is_leader())
-    return;
-  const bool is_time_ready = leading()->keep_time();
-  if (!is_time_ready)
-    peer_.out.refused = refusal::no_leader;
-}
-
 void raft::handle(const raft_event::evaluated& event) {
   if (is_leader())
     leading()->handle(event);

@@ -111,7 +111,6 @@ private:
   void handle(const reception_failed& report) { receiver_.handle(report); }
   void handle(raft_event::tick event);
   void handle(raft_event::flush event);
-  void handle(raft_event::check_time);
   void handle(const raft_event::evaluated& event);
   void handle(raft_event::committed event);
   void handle(raft_event::commit_whole_log);

@@ -36,8 +36,6 @@ struct evaluated {
   std::int64_t leader_time = 0;
   bool is_inserted = false; ///< It is one entry that replaces none. So all held entries move up by one index.
 };
-/// Asks whether the leader's log time is ready for commands. `refused` is set if it is not.
-struct check_time {};
 
 /// A linearizable read. `for_follower` answers it from its own state, and so needs entries without delay.
 struct read {
@@ -129,7 +127,7 @@ struct raft_output {
   std::vector<failed_read> failed_reads;
   std::vector<fact> facts;
 
-  std::optional<refusal> refused;    ///< Of `propose`, `gather`, `check_time` and `read`.
+  std::optional<refusal> refused;    ///< Of `propose`, `gather` and `read`.
   bool is_for_replicator = false;    ///< Of a follower's reply: it answers a present replicator.
   std::string why_not;               ///< Of `hand_over`.
   std::optional<change_step> change; ///< Of a `change_request`.
