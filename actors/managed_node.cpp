@@ -350,7 +350,7 @@ struct node::inside {
         port{spawn_port(system, placement::io, peer, config.gather, describe_program(machine, {config.id, running.start_id()}, config.options, typed), config.reads)},
         public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, shards{running.shards()},
         shard_count{shards_in_name(config.cluster)}, started_with{config} {
-    caf::anon_send(peer, keep_operations{.for_first_leader = true, .for_later_leaders = typed != nullptr});
+    caf::anon_send(peer, keep_operations{.for_first_leader = true});
     if (has_agenda) {
       courier = spawn_courier(system, peer, config.options.client_deadline, placement::io);
       relay = spawn_effect_relay(system, peer, config.options.effect_bytes, placement::io);

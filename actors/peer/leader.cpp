@@ -479,9 +479,12 @@ void leader::measure_followers() {
   }
 }
 
+// The follower's process may have ended. So no transfer begins, and pauses the clients, until it replies again.
 void leader::note_closed_link(peer_id id) {
-  if (followers_.contains(id))
-    followers_.at(id).has_hung_up = true;
+  if (!followers_.contains(id))
+    return;
+  followers_.at(id).has_hung_up = true;
+  followers_.at(id).lag = {peer_.backlog, peer_.now};
 }
 
 // Replicators send nothing after this time, so a leader whose disk hangs is replaced. A full disk does not count:

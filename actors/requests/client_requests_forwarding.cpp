@@ -139,6 +139,8 @@ void client_requests::answer_applied_reads() {
     if (next->is_refused || !index || (*index > applied_ && !TROUPE_MUTANT(reads_before_apply)))
       return;
     auto ready = forwarded_.take(next->number);
+    if (ready.is_of_port && most_open_reads_ != SIZE_MAX)
+      most_open_reads_ += (ready.block.count + 1) / 2;
     read_here({*index, std::move(ready.who), std::move(ready.block), peer_.log_time()});
   }
 }
@@ -147,8 +149,12 @@ void client_requests::answer_applied_reads() {
 // An index that needs a round may take twice as long as the last one.
 void client_requests::give_slow_reads_to_leader() {
   const auto& times = options_.times;
-  if (lag_.is_present(applied_)) { // The applier then needs a moment for the entries that have waited.
-    keeps_reads_until_ = peer_.now + 2 * times.heartbeat;
+  // The applier then needs a moment for the entries that have waited. After a long wait, many slow reads have gathered.
+  // One wrong guess would send them all to the leader, so the verdict lasts.
+  if (lag_.is_present(applied_)) {
+    const bool has_lasted = peer_.state.backlog.waited(peer_.now) >= 2 * times.election_timeout_min;
+    const auto span = has_lasted ? 5 * times.election_timeout_min : 2 * times.heartbeat;
+    keeps_reads_until_ = std::max(keeps_reads_until_, peer_.now + span);
     leader_reads_until_ = std::min(leader_reads_until_, peer_.now);
   }
   if (has_reads_at_leader() && peer_.now >= std::max(leader_reads_until_, leader_read_at_) + times.election_timeout_max)

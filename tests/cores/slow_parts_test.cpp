@@ -515,6 +515,14 @@ TEST_CASE_FIXTURE(applying_group, "A transfer waits for a successor that replays
   CHECK(requests(change_request::kind::transfer, 2).what == change_step::kind::done);
 }
 
+TEST_CASE_FIXTURE(applying_group, "No transfer goes to a follower whose link has just closed") {
+  runs_for(100ms);
+  peer.hears(link_sighting{peer_id{2}, link_sight::inward_closed});
+  CHECK(requests(change_request::kind::transfer, 2, 0s).what == change_step::kind::later);
+  CHECK(requests(change_request::kind::transfer, 0, 0s).what == change_step::kind::done);
+  CHECK(has_asked_to_lead(3));
+}
+
 TEST_CASE_FIXTURE(applying_group, "Members that are equally far behind keep no transfer and no removal waiting") {
   runs_for(100ms);
   hung = {1, 2, 3};

@@ -216,6 +216,18 @@ TEST_CASE_FIXTURE(reading_follower, "A follower that lags sends its reads to the
     apply(1, 1ms);
     CHECK(events() == lines{"reads b"});
   }
+  SUBCASE("slow reads, and between them an entry that looks slow") {
+    commit_entry();
+    read_locally("b");
+    for (int turn = 0; turn < 4; ++turn) {
+      wait(400ms);
+      note_progress();
+    }
+    apply(1, 2s);
+    wait(1s);
+    apply(2, 1ms);
+    CHECK(events() == lines{"reads b"});
+  }
   SUBCASE("slow entries") {
     commit_entry();
     wait(300ms);
