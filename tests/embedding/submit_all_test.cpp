@@ -2,6 +2,7 @@
 #include "tests/embedding/world.hpp"
 #include "troupe/shards.hpp"
 
+#include <algorithm>
 #include <array>
 
 namespace troupe::embedding::submit_all_test {
@@ -37,6 +38,11 @@ void check_lists(node& one, const auto& submit_all) {
   CHECK(mixed.at(0).answer == "2001");
   CHECK(mixed.at(1).refused == refusal::too_large);
   CHECK(mixed.at(2).answer == "2002");
+
+  const auto too_many = submit_all(command_texts(200'000, std::string(200, '0'))).get();
+  const auto first_refused = std::ranges::find_if_not(too_many, &outcome::is_answered);
+  CHECK(first_refused != too_many.begin());
+  CHECK(std::all_of(first_refused, too_many.end(), [](const outcome& each) { return each.refused == refusal::busy; }));
 
   auto under_way = submit_all(command_texts(1000, "1"));
   one.stop();
