@@ -68,7 +68,7 @@ SCENARIO("what commits while a service works becomes one portion") {
   WHEN("a barrier waits among them") {
     for (int i = 0; i < 40; ++i)
       commit_one(std::chrono::milliseconds{100}, 10);
-    peer.context.emit(answer_queries{log_index{12}});
+    peer.context.emit(answer_queries{log_index{12}, {}, {}});
     feed.note_reads();
     peer.context.out.actions.clear();
     CHECK(next_portion_ends_at() == 12);
