@@ -113,21 +113,21 @@ TEST_CASE_FIXTURE(one_worker, "The only worker makes and destroys each kind of n
 TEST_CASE_FIXTURE(one_worker, "An owner ends by becoming unreachable, although its node has held its last handle") {
   SUBCASE("replicated") {
     check_end([&](node_holder& self) {
-      const auto owned = std::make_shared<replicated<emitter>>(system, config);
+      auto owned = std::make_shared<replicated<emitter>>(system, config);
       self.send(owned->actor(), std::int32_t{1}); // It waits for the first leader.
       return owned;
     });
   }
   SUBCASE("node with its own actor system") {
     check_end([&](node_holder& self) {
-      const auto owned = std::make_shared<node>(config, std::make_shared<counter>());
+      auto owned = std::make_shared<node>(config, std::make_shared<counter>());
       self.send(port_of(*owned), carry_out{shared_bytes{"1"}});
       return owned;
     });
   }
   SUBCASE("durable_peer") {
     check_end([&](node_holder& self) {
-      const auto owned = std::make_shared<durable_peer>(make_peer());
+      auto owned = std::make_shared<durable_peer>(make_peer());
       for (int i = 0; i < 10'000; ++i) // The loop takes longer for these than this actor does.
         self.send(owned->handle(), troupe::begin{});
       return owned;
@@ -141,7 +141,7 @@ TEST_CASE_FIXTURE(one_worker, "A service owns its peer, and ends") {
     config.applier = applier_mode::thread;
   }
   check_end([&](node_holder& self) {
-    const auto owned = std::make_shared<durable_peer>(make(system, config, caf::actor_cast<service_actor>(&self)));
+    auto owned = std::make_shared<durable_peer>(make(system, config, caf::actor_cast<service_actor>(&self)));
     CHECK(eventually([&] { return owned->start("quit").is_leader; }));
     return owned;
   });

@@ -42,7 +42,7 @@ public:
     answer_list answers;
     for (const auto letter : letters)
       answers.add(std::string(1, letter));
-    reply(request, offset, 0, std::move(answers));
+    reply(request, offset, 0, answers);
   }
   void refuse_as_busy(std::size_t request, std::uint32_t offset) {
     reply(request, offset, static_cast<std::uint8_t>(refusal::busy), {});
@@ -54,7 +54,7 @@ public:
     answer_list index;
     wire_writer{index.bytes}.put(std::uint64_t{1}).put(core_.last());
     index.end_answer();
-    reply(requests_sent_.size() - 1, 0, 0, std::move(index));
+    reply(requests_sent_.size() - 1, 0, 0, index);
   }
   void commit_entry() {
     const auto last = core_.last();
@@ -91,7 +91,7 @@ private:
     return letters;
   }
 
-  void reply(std::size_t request, std::uint32_t offset, std::uint8_t refused, answer_list answers) {
+  void reply(std::size_t request, std::uint32_t offset, std::uint8_t refused, const answer_list& answers) {
     collect();
     if (refused == 0)
       requests_.note_answers();
