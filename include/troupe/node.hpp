@@ -181,8 +181,8 @@ public:
 
   /// Hands this node's leadership to the voter `to`, or to any if that is `nobody`. Commands pause meanwhile.
   /// The result is `done` once that node leads, and `not_done` if this node does not lead or `to` cannot.
-  /// First the node serves on, until the successor has applied a new entry. That may take four minimum election
-  /// timeouts from its commit, and ten in all.
+  /// A successor that has just started, or just followed this leader, may first have to catch up. The node serves on
+  /// meanwhile, for `options.client_deadline` at most.
   /// It is `unknown` if another node has won, or none within `options.client_deadline`. Slow disks extend that.
   [[nodiscard]] change_result transfer(peer_id to = nobody);
 

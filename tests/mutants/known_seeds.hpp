@@ -21,7 +21,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::R3, 32},  known_seed{mutant::R5, 7},       known_seed{mutant::R6, 9},
     known_seed{mutant::R8, 7},   known_seed{mutant::R12, 2},      known_seed{mutant::R14, 7},
     known_seed{mutant::P3, 15},  known_seed{mutant::P4, 16},      known_seed{mutant::P6, 4},
-    known_seed{mutant::P12, 2},  known_seed{mutant::S4, 2},       known_seed{mutant::M2, 28},
+    known_seed{mutant::P12, 2},  known_seed{mutant::S4, 4},       known_seed{mutant::M2, 28},
     known_seed{mutant::M3, 2},   known_seed{mutant::M7, 31},      known_seed{mutant::M11, 6},
     known_seed{mutant::Q1, 7},   known_seed{mutant::Q2, 5},       known_seed{mutant::Q3, 7},
     known_seed{mutant::Q5, 3},   known_seed{mutant::Q10, 16},     known_seed{mutant::C2, 9},
