@@ -29,6 +29,7 @@ const char* name_of(handover_reason reason) {
   case handover_reason::stopping: return "stopping";
   case handover_reason::evaluation_stuck: return "evaluation_stuck";
   case handover_reason::disk_full: return "disk_full";
+  case handover_reason::resource_limit: return "resource_limit";
   case handover_reason::removed: return "removed";
   }
   return "";

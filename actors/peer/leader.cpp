@@ -450,11 +450,12 @@ change_step leader::hand_over(const troupe::hand_over& request) {
 // A leader with a full disk refuses all commands, and its heartbeats keep the others from replacing it.
 // So it steps down as soon as a successor is ready. Each tick looks again.
 next_role leader::yield_if_full() {
-  const auto next = peer_.room.is_full ? handover_.resign(handover_reason::disk_full) : nobody;
+  const bool is_at_limit = is_resource_limit(peer_.room.cause);
+  const auto reason = is_at_limit ? handover_reason::resource_limit : handover_reason::disk_full;
+  const auto next = peer_.room.is_full ? handover_.resign(reason) : nobody;
   if (next == nobody)
     return {};
-  peer_.warn(is_resource_limit(peer_.room.cause) ? "event=step_down reason=resource_limit heir="
-                                                 : "event=step_down reason=disk_full heir=",
+  peer_.warn(is_at_limit ? "event=step_down reason=resource_limit heir=" : "event=step_down reason=disk_full heir=",
              next, " cause=", std::string{name_of(peer_.room.cause)});
   return {next_role::follower};
 }

@@ -78,6 +78,7 @@ enum class handover_reason : std::uint8_t {
   stopping,
   evaluation_stuck,
   disk_full,
+  resource_limit,
   removed,
 };
 

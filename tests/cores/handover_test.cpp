@@ -25,6 +25,18 @@ forwarded_batch passed_on(std::uint64_t number) {
 
 } // namespace
 
+TEST_CASE("A leader at a limit of its process hands over, and blames no full disk") {
+  lone_peer peer;
+  peer.becomes_leader();
+  peer.disk_catches_up();
+  peer.receives_reply(2, 1);
+  std::string logged;
+  for (const auto& each : peer.hears(disk_room{true, disk_fault::file_too_large}).facts)
+    logged += each.what + '\n';
+  CHECK(logged.find("event=hands_over heir=2 reason=resource_limit") != std::string::npos);
+  CHECK(logged.find("disk_full") == std::string::npos);
+}
+
 SCENARIO("a leader finishes what it took before it hands over, and takes nothing new") {
   lone_peer peer;
   peer.becomes_leader();
