@@ -39,6 +39,7 @@ void deliver(auto* self, client_reply& reply, bool is_relayed) {
     message.number = who.number;
     message.offset = who.offset;
     message.refused = why != nullptr ? static_cast<std::uint8_t>(*why) : 0;
+    message.refused_if_full = who.refused_if_full;
     if (answers != nullptr) {
       if (!answers->shared.empty())
         *answers = answers->whole();

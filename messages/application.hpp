@@ -77,6 +77,7 @@ struct awaiting {
   term_number term = {};    ///< and the term it was accepted in.
   instant deadline{};       ///< A command that is not committed by then is uncertain, and a query is refused.
   duration overtime{};      ///< The part of a command's wait that the progress of others has added to `deadline`.
+  std::uint8_t refused_if_full = 0; ///< For the `forward_reply`.
 
   [[nodiscard]] bool is_forwarded() const { return about.to != nobody; }
 };

@@ -2,7 +2,6 @@
 /// Decides what becomes of a leader's answers when its link to a follower is full. No CAF, no sockets.
 #pragma once
 
-#include "messages/full_link.hpp"
 #include "messages/long_answers.hpp"
 #include "messages/numbers.hpp"
 
@@ -20,21 +19,21 @@ class answer_gate {
 public:
   /// Returns whether `reply` is to be sent. It may have become a refusal. `waiting` counts the link's queued answers.
   [[nodiscard]] bool admit(forward_reply& reply, std::size_t waiting, std::size_t limit) {
-    const auto instead = take_refusal_for_full_link(reply.about);
+    const auto instead = reply.refused_if_full;
     const bool has_room_for_refusal = waiting <= 5 * limit;
     if (reply.refused != 0)
       return has_room_for_refusal;
     const auto part = part_in(reply);
     const std::pair batch{reply.about.group, part.number};
-    if (refused_ == batch && (instead || part.continues))
+    if (refused_ == batch && (instead != 0 || part.continues))
       return false; // The rest of the batch would be useless.
-    const auto room = instead == refusal::uncertain ? 4 * limit : limit;
+    const auto room = static_cast<refusal>(instead) == refusal::uncertain ? 4 * limit : limit;
     if (part.continues || waiting == 0 || waiting + part.bytes <= room + (part.bytes <= short_bytes ? room / 8 : 0))
       return true;
     refused_ = batch;
-    if (!instead)
+    if (instead == 0)
       return false;
-    reply = {reply.about, part.number, part.offset, static_cast<std::uint8_t>(*instead), 0, {}, {}};
+    reply = {reply.about, part.number, part.offset, instead, 0, {}, {}};
     return has_room_for_refusal;
   }
 

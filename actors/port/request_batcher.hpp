@@ -157,7 +157,13 @@ public:
   /// Batches that were submitted and are not wholly answered.
   [[nodiscard]] std::size_t open_batches() const { return submitted_.size(); }
 
-  /// Returns the number of the oldest of those. There must be one.
+  /// Returns whether that is an open batch of queries.
+  [[nodiscard]] bool has_queries(std::uint64_t number) const {
+    const auto found = submitted_.find(number);
+    return found != submitted_.end() && !found->second.queries.empty();
+  }
+
+  /// Returns the number of the oldest open batch. There must be one.
   [[nodiscard]] std::uint64_t oldest_open() const { return submitted_.begin()->first; }
 
   /// Whether any operation waits or is under way.

@@ -1,6 +1,5 @@
 #include "actors/requests/client_requests.hpp"
 
-#include "messages/full_link.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
 #include "messages/wire.hpp"
@@ -153,9 +152,9 @@ void client_requests::read_here(answer_queries reads) {
 void client_requests::handle_forwarded(client_batch batch) {
   const auto who = batch.who;
   if (batch.what == operation::query)
-    set_refusal_for_full_link(batch.who.about, refusal::busy);
+    batch.who.refused_if_full = static_cast<std::uint8_t>(refusal::busy);
   else if (!has_header(batch.block) && !peer_.are_commands_resent)
-    set_refusal_for_full_link(batch.who.about, refusal::uncertain);
+    batch.who.refused_if_full = static_cast<std::uint8_t>(refusal::uncertain);
   if (!peer_.core.is_stopped() && (batch.asks_for_index || is_of_clients(batch)))
     if (const auto why = take_as_leader(std::move(batch)))
       refuse(who, *why);
@@ -334,6 +333,7 @@ void client_requests::look_later() {
 void client_requests::tick() {
   looks_at_ = peer_.now + options_.times.heartbeat;
   refuse(line_.take_overdue(peer_.state.commit, peer_.now), refusal::uncertain); // They stay in the log.
+  extend_deadlines();
   lose_forwards([&](const auto& each) { return peer_.now >= std::min(each.who.deadline, each.heard_until); });
   give_slow_reads_to_leader();
   const bool is_served = peer_.state.leader != nobody && !peer_.core.is_handing_over() && peer_.now >= retries_at_

@@ -90,6 +90,7 @@ private:
   void send(forwarded_batch& batch);
   void take_answers(forward_reply& reply);
   void ask_again(const forwarded_batch& batch);
+  void extend_deadlines();
   void answer_applied_reads();
   void give_slow_reads_to_leader();
   void lose_forwards(const std::function<bool(const forwarded_batch&)>& is_lost);
@@ -123,7 +124,8 @@ private:
   instant keeps_reads_until_{};  ///< This node has lagged by its own reads, so it sends none to the leader.
   instant looks_at_{};
   own_read_lag lag_{peer_};
-  std::uint64_t newest_at_leader_ = 0; ///< The last local read that went to the leader. 0 once it is answered.
+  overtime overtime_{options_.client_deadline}; ///< Of the port's reads, by the numbers of its batches.
+  std::uint64_t newest_at_leader_ = 0;          ///< The last local read that went to the leader. 0 once it is answered.
   std::uint64_t answers_seen_ = 0;
   std::size_t most_open_reads_ = SIZE_MAX; ///< Of a port. It falls when the leader's link cannot take their answers.
   std::optional<duration> index_took_;     ///< How long the present leader's last read index took to come.

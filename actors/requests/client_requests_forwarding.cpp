@@ -106,6 +106,8 @@ void client_requests::take_answers(forward_reply& reply) {
     peer_.emit(client_reply{batch->who, answer_list{std::move(reply.answers), std::move(reply.ends)}});
     const bool ends_request = batch->who.offset + count >= batch->asked_from + batch->asked_count;
     const bool has_rest = batch->asked_count < batch->block.count;
+    if (batch->is_of_port)
+      overtime_.note_answer(batch->who.number, peer_.now);
     if (batch->reads_locally())
       leader_read_at_ = peer_.now;
     if (ends_request && batch->number == newest_at_leader_)
@@ -130,6 +132,16 @@ void client_requests::ask_again(const forwarded_batch& batch) {
     last.block = {last.block.count - answered, without_first(last.block.payload, answered)};
     kept_totals_.add(kept_.emplace_front(std::move(last)));
   }
+}
+
+// Large answers take their time on the network. The leader's own host would not wait for that.
+void client_requests::extend_deadlines() {
+  const auto extend = [this](client_batch& batch) {
+    if (batch.is_of_port)
+      batch.who.deadline = overtime_.deadline_of(batch.who.number, batch.who.deadline, {});
+  };
+  std::ranges::for_each(forwarded_, extend);
+  std::ranges::for_each(kept_, extend);
 }
 
 // In their order, so that no client sees time go back.

@@ -195,6 +195,8 @@ struct forward_reply {
   std::uint32_t count = 0;
   std::string answers;             ///< All answers, one behind the other.
   std::vector<std::uint32_t> ends; ///< Where each ends.
+  /// The `refusal` that a full link sends in place of these answers; 0: it drops them. It is not encoded.
+  std::uint8_t refused_if_full = 0;
 };
 
 } // namespace troupe

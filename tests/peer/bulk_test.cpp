@@ -1,5 +1,6 @@
 // Bursts of callbacks, answers that fill a link, and where a follower's reads go.
 #include "actors/link/answer_gate.hpp"
+#include "actors/port/read_deadlines.hpp"
 #include "actors/port/time_slices.hpp"
 #include "actors/requests/client_requests.hpp"
 #include "messages/forwards.hpp"
@@ -15,7 +16,7 @@ using lines = std::vector<std::string>;
 forward_reply reply_of(std::uint64_t number, std::size_t bytes, std::optional<refusal> if_full) {
   forward_reply reply{{}, number, 3, 0, 1, std::string(bytes, 'a'), {static_cast<std::uint32_t>(bytes)}};
   if (if_full)
-    set_refusal_for_full_link(reply.about, *if_full);
+    reply.refused_if_full = static_cast<std::uint8_t>(*if_full);
   return reply;
 }
 
@@ -165,7 +166,6 @@ TEST_CASE("A full link refuses the rest of a batch of reads, and takes more of w
   auto reply = reply_of(1, 2 * limit, refusal::busy);
   CHECK(gate.admit(reply, 0, limit));
   CHECK(reply.refused == 0);
-  CHECK(reply.about.term == term_number{});
 
   reply = reply_of(1, limit, refusal::busy);
   CHECK(gate.admit(reply, 1, limit));
@@ -195,6 +195,36 @@ TEST_CASE_FIXTURE(reading_follower,
   answer(3, "EF");
   answer(4, "G");
   CHECK(events() == lines{"1@4 EF", "2@0 G"});
+}
+
+TEST_CASE_FIXTURE(reading_follower, "A port's reads get more time while answers to earlier ones come, and no longer") {
+  read("abc");
+  read("d");
+  for (std::uint32_t offset = 0; offset < 3; ++offset) {
+    wait(4s);
+    answer(0, "A", offset);
+  }
+  wait(4s);
+  CHECK(events() == lines{"asks abc", "asks d", "1@0 A", "1@1 A", "1@2 A"});
+  wait(1200ms);
+  CHECK(events() == lines{"2@0 refused"});
+}
+
+TEST_CASE("A port ends no read while the leader's answers to earlier ones come") {
+  const instant start{1h};
+  read_deadlines deadlines{5s};
+  deadlines.add(1, start);
+  deadlines.add(2, start);
+  deadlines.note_answers(1, start + 4s);
+  deadlines.forget_before(2);
+  CHECK_FALSE(deadlines.take_overdue(start + 8s));
+  SUBCASE("they stop") {
+    CHECK(deadlines.take_overdue(start + 9s) == 2U);
+  }
+  SUBCASE("only later ones are answered") {
+    deadlines.note_answers(3, start + 8s);
+    CHECK(deadlines.take_overdue(start + 8s) == 2U);
+  }
 }
 
 TEST_CASE_FIXTURE(reading_follower, "A read that meets a limit of the leader itself is refused at once") {

@@ -18,7 +18,7 @@ struct lone_session final : group_session::listener {
   std::uint64_t trickle(int operations, std::size_t bytes = 0, std::uint32_t answer_bytes = 0) {
     const auto before = sent;
     for (; operations > 0; --operations) {
-      session.add({origin::gateway, what, {}, {}, shared_bytes{std::string(bytes, 'x')}, answer_bytes, {}, {}});
+      session.add({from, what, {}, {}, shared_bytes{std::string(bytes, 'x')}, answer_bytes, {}, {}});
       while (session.next_batch(sent + 1, {}))
         ++sent;
     }
@@ -26,9 +26,11 @@ struct lone_session final : group_session::listener {
   }
   void answered(routed_operation&& /*done*/, verdict /*what*/, std::string_view /*answer*/,
                 group_session::shared_parts /*shared*/) override {}
-  void refused(routed_operation&& /*done*/, refusal /*why*/) override {}
+  void refused(routed_operation&& /*done*/, refusal /*why*/) override { ++refusals; }
 
   operation what;
+  origin from = origin::gateway;
+  int refusals = 0;
   group_session session{what, {peer_id{1}, 1}, {100'000, 10'000, std::chrono::seconds{1}}};
   std::uint64_t sent = 0;
 };
@@ -55,6 +57,31 @@ TEST_CASE("Small batches wait after a loss, until the resent operations have end
     one.session.receive(one.sent, 0, answers, one, {});
     CHECK(one.trickle(5) == 5);
   }
+}
+
+TEST_CASE("A program's queries go again in smaller batches if answers have filled the link") {
+  using namespace std::chrono_literals;
+  lone_session one{operation::query};
+  auto answered_at = instant{1s};
+  int refusals = 6;
+  SUBCASE("the server's do not") {}
+  SUBCASE("nor after a limit of the leader") {
+    one.from = origin::caller;
+    answered_at = instant::min();
+  }
+  SUBCASE("a program's do") {
+    one.from = origin::caller;
+    refusals = 0;
+  }
+  REQUIRE(one.trickle(7) == 7);
+  one.session.go_back();
+  REQUIRE(one.session.next_batch(8, {}));
+  answer_list answers;
+  answers.add(std::string(4000, static_cast<char>(verdict::executed)));
+  one.session.receive(8, 0, answers, one, instant{1s});
+  one.session.receive(8, 1, refusal::busy, one, instant{1s}, answered_at);
+  CHECK(one.refusals == refusals);
+  CHECK(one.session.next_batch(9, instant{2s}).value_or(entry_block{}).count == (refusals == 0 ? 2 : 0));
 }
 
 TEST_CASE("Queries keep their order through failovers, loss and reordering") {

@@ -76,7 +76,7 @@ std::optional<entry_block> group_session::next_batch(std::uint64_t number, insta
     unsent_bytes_ -= next->cost_bytes();
     ++by.number;
   }
-  batches_[number] = {.first = first_unsent_, .end = by.number, .is_small = fits_one_batch()};
+  batches_[number] = {.first = first_unsent_, .end = by.number, .is_small = fits_one_batch(), .sent_at = now};
   first_unsent_ = by.number;
   return block.take();
 }
@@ -115,8 +115,8 @@ void group_session::receive(std::uint64_t number, std::uint32_t offset, const an
       && !TROUPE_MUTANT(mixes_query_copies))
     keep_only(number);
   const auto batch = sent;
-  // The group keeps a batch's answers, and no sender can foresee those of a script.
-  if (what_ == operation::command && answers.count() > 0)
+  // The group keeps a batch's answers, and no sender can foresee those of a script. Nor can a caller foresee any.
+  if (answers.count() > 0 && (what_ == operation::command || has_callers_query()))
     usual_answer_bytes_ = std::max(answers.bytes.size() / answers.count(), usual_answer_bytes_ / 2);
   if (at + answers.count() >= batch.end)
     batches_.erase(number);
@@ -143,7 +143,8 @@ void group_session::receive(std::uint64_t number, std::uint32_t offset, const an
   forget_ended_batches();
 }
 
-void group_session::receive(std::uint64_t number, std::uint32_t offset, refusal why, listener& to, instant now) {
+void group_session::receive(std::uint64_t number, std::uint32_t offset, refusal why, listener& to, instant now,
+                            instant answered_at) {
   const auto batch = batches_.extract(number).mapped();
   for (auto at = std::max(batch.first + offset, first_); at < batch.end; ++at)
     open_[at - first_].copies.note_refused(why);
@@ -155,7 +156,8 @@ void group_session::receive(std::uint64_t number, std::uint32_t offset, refusal 
     go_back();
     return forget_ended_batches();
   }
-  while (first_ >= batch.first + offset && first_ < batch.end && open_.front().copies.is_final(why))
+  const bool awaits_room = why == refusal::busy && has_callers_query() && answered_at >= batch.sent_at;
+  while (!awaits_room && first_ >= batch.first + offset && first_ < batch.end && open_.front().copies.is_final(why))
     give_up_front(why, to);
   go_back();
   retry_.pause(now);
@@ -200,10 +202,10 @@ void group_session::note_progress(const apply_progress& replica, instant now) {
     progressed_at_ = std::max(progressed_at_, at - postponed_);
 }
 
-// Commands end in their order, so each answer is ahead of all open ones. The steps of moves have their own timeout.
+// Operations end in their order, so each answer is ahead of all open ones. The steps of moves have their own timeout.
 instant group_session::first_deadline() const {
   const auto& first = open_.front();
-  const bool gets_overtime = what_ == operation::command && first.from != origin::own;
+  const bool gets_overtime = what_ == operation::command ? first.from != origin::own : has_callers_query();
   return (gets_overtime ? overtime_.deadline_of(first_, first.deadline, progressed_at_) : first.deadline) + postponed_;
 }
 

@@ -51,7 +51,9 @@ public:
   /// Returns whether a reply of this number is the group session's.
   [[nodiscard]] bool awaits(std::uint64_t number) const { return batches_.contains(number); }
   void receive(std::uint64_t number, std::uint32_t offset, const answer_list& answers, listener& to, instant now);
-  void receive(std::uint64_t number, std::uint32_t offset, refusal why, listener& to, instant now);
+  /// `answered_at` is when any group last sent answers. Those may have filled the link, so a caller's query goes again.
+  void receive(std::uint64_t number, std::uint32_t offset, refusal why, listener& to, instant now,
+               instant answered_at = instant::min());
 
   /// Resends all open operations at once, because they may be lost.
   void go_back();
@@ -77,10 +79,15 @@ private:
     std::uint64_t end = 0;
     bool is_withdrawn = false; ///< `go_back` was called after this batch was sent.
     bool is_small = false;     ///< When it was sent, all open operations would have fitted into one batch.
+    instant sent_at{};
   };
 
   [[nodiscard]] bool has_resend_timer() const { return what_ == operation::command && first_unsent_ != first_; }
   [[nodiscard]] bool is_resending() const { return first_ < resent_end_; }
+  /// Returns whether the oldest open operation is a query of an embedding program.
+  [[nodiscard]] bool has_callers_query() const {
+    return what_ == operation::query && !open_.empty() && open_.front().from == origin::caller;
+  }
   [[nodiscard]] instant first_deadline() const;
   [[nodiscard]] bool fits_one_batch() const;
   [[nodiscard]] bool may_send() const;
@@ -103,7 +110,7 @@ private:
   std::size_t unsent_bytes_ = 0;
   std::size_t answer_bytes_ = 0; ///< What the submitters expect of all open operations.
   std::map<std::uint64_t, sent_batch> batches_;
-  std::size_t usual_answer_bytes_ = 0; ///< Of the last commands. It rises at once, and falls by halves.
+  std::size_t usual_answer_bytes_ = 0; ///< Of the last operations. It rises at once, and falls by halves.
   bool lacks_leader_ = false;          ///< A batch has found no leader, and no answer has come since.
   retry_rule retry_;
 };

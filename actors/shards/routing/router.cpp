@@ -178,6 +178,8 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, const answer_li
   return receive_at_session(
              number,
              [&](channel& to, group_session& each) {
+               if (may_lose(to))
+                 answered_at_ = now;
                if (&each == &to.commands)
                  to.unreceipted_bytes += answers.bytes.size();
                if (answers.count() > 1)
@@ -194,7 +196,10 @@ bool router::receive(std::uint64_t number, std::uint32_t offset, refusal why, in
     return true;
   }
   return receive_at_session(number,
-                            [&](channel&, group_session& each) { each.receive(number, offset, why, *this, now); })
+                            [&](channel& to, group_session& each) {
+                              each.receive(number, offset, why, *this, now,
+                                           may_lose(to) ? answered_at_ : instant::min());
+                            })
       || end_probe(number, std::nullopt, now);
 }
 

@@ -126,6 +126,7 @@ private:
   wait_budget held_; ///< Each shard has its own account.
   instant now_;      ///< Of the last `flush`.
   instant held_due_ = instant::max();
+  instant answered_at_ = instant::min(); ///< When another node last sent answers.
   std::uint64_t last_number_ = options_.first_number;
   router_output out_;
 };
