@@ -509,7 +509,7 @@ log_index node::snapshot() {
 
 log_index node::backup(const std::string& path) {
   inside_->require_unsharded();
-  return back_up_now(inside_->peer, *inside_->files, path);
+  return back_up_now(inside_->peer, *inside_->files, inside_->started_with.data_directory, path);
 }
 
 log_index node::restore(const std::string& path, const std::map<peer_id, std::string>& directories,

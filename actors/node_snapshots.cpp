@@ -66,12 +66,14 @@ log_index snapshot_now(const peer_actor& peer) {
   return snapshot_caller{peer}.order({}, false).what.at.index;
 }
 
-log_index back_up_now(const peer_actor& peer, file_system& files, const std::string& path) {
+log_index back_up_now(const peer_actor& peer, file_system& files, const std::string& data_directory,
+                      const std::string& path) {
   require_new_backup_path(files, path);
   snapshot_caller caller{peer};
   const auto& borrowed = caller.order(caller.read_index(), true);
   snapshot_content content{borrowed.head, borrowed.view};
-  write_node_backup(files, path, borrowed.what, content);
+  write_node_backup(files, path, borrowed.what, content,
+                    borrowed.keeps_margin && files.share_volume(data_directory, directory_of(path)));
   return borrowed.what.at.index;
 }
 

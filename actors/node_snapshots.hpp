@@ -13,6 +13,7 @@ namespace troupe {
 log_index snapshot_now(const peer_actor& peer);
 
 /// Returns the backup's index once its file is durable. Throws `std::runtime_error`, or what the state's view throws.
-log_index back_up_now(const peer_actor& peer, file_system& files, const std::string& path);
+log_index back_up_now(const peer_actor& peer, file_system& files, const std::string& data_directory,
+                      const std::string& path);
 
 } // namespace troupe

@@ -1,6 +1,7 @@
 #include "messages/disk_space.hpp"
 
 #include "messages/text.hpp"
+#include "troupe/storage.hpp"
 
 #include <cstddef>
 
@@ -32,6 +33,15 @@ fault_wording wording_of_fault(disk_fault fault) {
 }
 
 } // namespace
+
+void require_margin(std::uint64_t free_bytes, std::uint64_t written_bytes, std::uint64_t more_bytes) {
+  constexpr std::uint64_t mebibyte = 1 << 20;
+  const auto copy_bytes = written_bytes + more_bytes;
+  const auto margin = std::min(copy_bytes, std::clamp(copy_bytes / 8, 16 * mebibyte, 1024 * mebibyte));
+  if (free_bytes != 0 && free_bytes < more_bytes + margin)
+    throw out_of_space{"the copy of the state is abandoned after " + text(written_bytes) + " bytes, to leave the last "
+                       + text(free_bytes) + " to the state machine. Make room for the whole copy, and an eighth more"};
+}
 
 std::string_view name_of(disk_fault fault) {
   return wording_of_fault(fault).name;

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <map>
 #include <string>
 #include <string_view>
@@ -19,6 +20,12 @@ namespace troupe {
 [[nodiscard]] inline duration next_pause_for_space(duration last) {
   return std::clamp<duration>(2 * last, std::chrono::milliseconds{500}, std::chrono::seconds{8});
 }
+
+/// Throws `out_of_space` if a copy of a state on disk must not write `more_bytes`. The state machine may share that
+/// volume, and its node would end without space. A `free_bytes` of 0 is unknown, and passes.
+///
+/// A copy leaves an eighth of its size, from 16 MiB to 1 GiB. A smaller copy leaves as much as it takes.
+void require_margin(std::uint64_t free_bytes, std::uint64_t written_bytes, std::uint64_t more_bytes);
 
 /// Returns whether the process has reached a limit of the operating system. Free space would not help then.
 [[nodiscard]] inline bool is_resource_limit(disk_fault fault) {

@@ -237,6 +237,7 @@ constexpr std::array rows{
     mutant_row{mutant::U38, "U38", "a busy service gets one command at a time", "-"},
     mutant_row{mutant::U39, "U39", "a node takes a member's address from a caller", "-"},
     mutant_row{mutant::U40, "U40", "candidates that get slow pre-votes together stand together", "-"},
+    mutant_row{mutant::U45, "U45", "a leader keeps its log only until a follower is past its snapshot", "-"},
 };
 
 } // namespace

@@ -245,6 +245,7 @@ enum class mutant : std::uint8_t {
   U38,
   U39,
   U40,
+  U45,
 };
 
 /// The one that is awake. It changes only while no node exists.

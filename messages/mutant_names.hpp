@@ -227,6 +227,7 @@
   each(U38, service_gets_single_commands) \
   each(U39, address_from_caller) \
   each(U40, candidates_stay_together) \
+  each(U45, log_kept_for_one_entry) \
   each(W1, switches_version_early) \
   each(W2, snapshot_omits_version) \
   each(W3, message_before_version) \

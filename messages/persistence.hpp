@@ -21,6 +21,7 @@ struct persisted {
   group_id group;
   write_id up_to;
   bool has_ample_space = false; ///< See `storage`.
+  std::uint64_t free_bytes = 0;  ///< See `storage::recent_free_bytes`.
 };
 
 /// The disk has become so full that commands should not be appended any more, or is so no more.

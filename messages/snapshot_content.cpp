@@ -238,6 +238,7 @@ snapshot_state::snapshot_state(std::shared_ptr<snapshot_reader> reader) : reader
   }
   head_ = *std::move(head);
   saved_version = version_in(head_.level);
+  expected_bytes = what.size_bytes - at_ - checksum_bytes;
 }
 
 std::string snapshot_state::next_chunk() {

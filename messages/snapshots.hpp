@@ -27,6 +27,7 @@ struct snapshot_piece {
   bool is_end = false;
   /// Nothing of it is wanted any more. Not answered.
   bool is_given_up = false;
+  bool keeps_margin = false; ///< It holds a state on disk: see `require_margin`.
 };
 
 /// The piece is stored; with `is_end`, the snapshot is durable.
@@ -106,6 +107,7 @@ struct write_snapshot {
   snapshot_mark what; ///< Its size is not known yet.
   std::string head;   ///< See snapshot_content.hpp.
   std::shared_ptr<state_view> view;
+  bool keeps_margin = false; ///< It holds a state on disk: see `require_margin`.
 };
 
 /// A view throws it once it has been dropped for lack of memory. The peer tries again later.
@@ -120,6 +122,7 @@ struct snapshot_written {
   std::string trouble; ///< Empty if it is durable.
   disk_fault fault = disk_fault::none; ///< Set if the trouble is a full disk.
   bool lacks_memory = false;           ///< The view has thrown `snapshot_abandoned`.
+  bool has_view_failed = false;        ///< The view has thrown anything else. That ends its peer.
 };
 
 /// Reads a snapshot back, to know whether what it stands for may be forgotten.

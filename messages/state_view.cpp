@@ -8,7 +8,7 @@ namespace {
 
 class whole_state final : public state_view {
 public:
-  explicit whole_state(std::string state) : state_{std::move(state)} {}
+  explicit whole_state(std::string state) : state_{std::move(state)} { expected_bytes = state_.size(); }
   std::string next_chunk() override { return std::exchange(state_, {}); }
 
 private:
@@ -43,7 +43,10 @@ std::unique_ptr<state_view> view_of(std::string state) {
 }
 
 std::string read_all(chunk_source& chunks) {
-  std::string all;
+  auto all = chunks.next_chunk(); // A state in one chunk is not copied.
+  if (all.empty())
+    return all;
+  all.reserve(chunks.expected_bytes);
   for (auto chunk = chunks.next_chunk(); !chunk.empty(); chunk = chunks.next_chunk())
     all += chunk;
   return all;

@@ -122,6 +122,9 @@ public:
   /// Returns how many bytes are free for this user where `path` lies; 0 if that is unknown.
   [[nodiscard]] virtual std::uint64_t free_bytes(const std::string& /*path*/) { return 0; }
 
+  /// Returns whether both paths exist, and are known to lie on one file system.
+  [[nodiscard]] virtual bool share_volume(const std::string& /*one*/, const std::string& /*other*/) { return false; }
+
   /// Makes the directory and those above it that are missing, for their owner only (mode 0700). They are durable when
   /// this returns. So are those that existed, as far as this user may sync them.
   virtual void make_directories(const std::string& path) = 0;

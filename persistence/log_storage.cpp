@@ -292,7 +292,7 @@ segment_header log_storage::next_header(std::uint32_t number, std::uint64_t size
 void log_storage::enter(const segment_header& header, std::unique_ptr<file> segment) {
   tail_.enter(header, std::move(segment));
   segments_[header.number] = std::make_shared<segment_in_use>(segment_in_use{header.salt, header.size_bytes});
-  has_ample_space_ = options_.ample_bytes != 0 && files_.free_bytes(directory_) >= options_.ample_bytes;
+  free_bytes_ = files_.free_bytes(directory_);
 }
 
 log_hint log_storage::hint() const {

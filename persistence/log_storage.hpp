@@ -119,7 +119,8 @@ public:
   [[nodiscard]] std::optional<std::string> find_missing_file() override;
 
   /// Measured whenever a segment is added.
-  [[nodiscard]] bool has_ample_space() const override { return has_ample_space_; }
+  [[nodiscard]] bool has_ample_space() const override { return options_.ample_bytes != 0 && free_bytes_ >= options_.ample_bytes; }
+  [[nodiscard]] std::uint64_t recent_free_bytes() const override { return free_bytes_; }
 
   /// Are writes held for lack of room? They are neither durable nor readable yet, and nothing more may be written.
   [[nodiscard]] bool is_holding() const {
@@ -224,7 +225,7 @@ private:
   disk_fault fault_ = disk_fault::no_space;
   std::shared_ptr<disk_fault> fault_of_chore_ = std::make_shared<disk_fault>();
   bool chore_running_ = false;
-  bool has_ample_space_ = false;
+  std::uint64_t free_bytes_ = 0; ///< When the last segment began.
   bool failed_ = false;
 };
 

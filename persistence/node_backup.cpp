@@ -1,5 +1,6 @@
 #include "persistence/node_backup.hpp"
 
+#include "messages/disk_space.hpp"
 #include "messages/program_version.hpp"
 #include "messages/snapshot_content.hpp"
 #include "persistence/new_members.hpp"
@@ -76,11 +77,17 @@ void require_new_backup_path(file_system& files, const std::string& path) {
     throw std::runtime_error{path + " exists, and a backup overwrites nothing; name a new file"};
 }
 
-void write_node_backup(file_system& files, const std::string& path, const snapshot_mark& mark, chunk_source& content) {
+void write_node_backup(file_system& files, const std::string& path, const snapshot_mark& mark, chunk_source& content,
+                       bool keeps_margin) {
   const auto draft = path + '.' + std::to_string(std::random_device{}()) + ".tmp";
   const auto sink = create_snapshot_file(files, path, draft, {owner_of_backups(), {}, mark.at, mark.time});
-  for (auto chunk = content.next_chunk(); !chunk.empty(); chunk = content.next_chunk())
+  std::uint64_t written_bytes = 0;
+  for (auto chunk = content.next_chunk(); !chunk.empty(); chunk = content.next_chunk()) {
+    if (keeps_margin)
+      require_margin(sink->free_bytes(), written_bytes, chunk.size());
     sink->append(chunk);
+    written_bytes += chunk.size();
+  }
   require_new_backup_path(files, path); // Another backup may have taken the name meanwhile.
   sink->finish();
 }

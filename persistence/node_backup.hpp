@@ -15,7 +15,9 @@ namespace troupe {
 void require_new_backup_path(file_system& files, const std::string& path);
 
 /// Writes a snapshot's content durably. The file gets its name only when it is whole.
-void write_node_backup(file_system& files, const std::string& path, const snapshot_mark& mark, chunk_source& content);
+/// With `keeps_margin`, it throws as `require_margin` does.
+void write_node_backup(file_system& files, const std::string& path, const snapshot_mark& mark, chunk_source& content,
+                       bool keeps_margin = false);
 
 /// Executes `node::restore`.
 log_index restore_node_backup(file_system& files, const std::string& path,

@@ -98,6 +98,8 @@ public:
     attempt([this] { files_.sync_directory(directory_of(path_)); });
   }
 
+  [[nodiscard]] std::uint64_t free_bytes() override { return files_.free_bytes(draft_); }
+
 private:
   void require_open() const { TROUPE_ASSERT(file_, "a snapshot that is finished, or has failed, takes no more"); }
 

@@ -71,7 +71,7 @@ public:
   }
 
 private:
-  /// Only the disk worker calls it.
+  /// The disk worker calls it, on one thread at a time.
   class guarded_view final : public state_view {
   public:
     explicit guarded_view(std::unique_ptr<state_view> view) : view_{std::move(view)} {}

@@ -54,6 +54,8 @@ void durability::write(group_id group, const hard_state& vote, log_index last, i
     next_.vote = vote;
     newest_vote_ = newest_.next();
   }
+  if (next_.start)
+    newest_start_ = newest_.next();
   std::size_t bytes = 0;
   const auto issue = [&](log_index ends_at) {
     newest_ = newest_.next();

@@ -53,6 +53,8 @@ public:
   [[nodiscard]] bool is_durable(const hard_state& vote) const {
     return vote == written_vote_ && newest_vote_ <= completed_;
   }
+  /// Returns whether the log's start is durable. The store removes older snapshots only then.
+  [[nodiscard]] bool is_start_durable() const { return !next_.start && newest_start_ <= completed_; }
   /// Returns the last durable entry of the present log. A truncation counts at once, written or not.
   [[nodiscard]] log_index durable_last() const;
   /// Returns how many messages wait for a write.
@@ -88,6 +90,7 @@ private:
   log_index durable_last_;
   write_id newest_;
   write_id newest_vote_;
+  write_id newest_start_;
   write_id completed_;
   instant reported_at_{};
 };

@@ -35,6 +35,8 @@ void peer_core::pass_on(raft_output& out) {
   };
   emit_all(out.send);
   emit_all(out.writes);
+  for (auto& each : out.pieces)
+    each.keeps_margin = peer_.copies.is_state_on_disk;
   emit_all(out.pieces);
   emit_all(out.facts);
   if (out.followers_changed)
@@ -122,7 +124,7 @@ void peer_core::handle(const deadline_due& timer) {
   report_evaluation(); // It may postpone the deadlines below.
   requests_.tick();
   session_.tick();
-  snapshots_.look();
+  compact(snapshots_.release_log());
   if (snapshots_.take_due_no_op() && raft_.is_leader() && !peer_.has_too_many_effects)
     run_raft(raft_event::propose{single_entry(entry_kind::no_op)});
   if (hashes_.is_postponed())

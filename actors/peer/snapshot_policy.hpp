@@ -68,21 +68,18 @@ struct forgetting {
 };
 
 /// Returns what may be dropped, or nothing. `snapshots` are durable, oldest first. `bytes_behind` is the size of the
-/// log after the oldest snapshot to keep. `pinned` is the oldest snapshot being sent to a follower, which needs the log
-/// after it. The log is dropped only up to the oldest kept snapshot, the fallback if a newer one is damaged. Entries
+/// log between the last two.
+/// The log is dropped only up to the oldest kept snapshot, the fallback if a newer one is damaged. Entries
 /// stay for slow followers only if the log is short without them: large ones would fill the disk.
 [[nodiscard]] inline std::optional<forgetting> plan_forgetting(const snapshot_policy& policy,
                                                                const std::vector<snapshot_mark>& snapshots,
-                                                               std::size_t bytes_behind,
-                                                               std::optional<log_index> pinned) {
-  const auto kept = std::max<std::size_t>(policy.kept, 1);
+                                                               std::size_t bytes_behind) {
+  const auto kept = std::max<std::size_t>(policy.kept.value_or(default_snapshots_kept), 1);
   if (snapshots.size() < kept)
     return std::nullopt;
   const auto newest = snapshots.back().at.index;
-  auto oldest = snapshots[snapshots.size() - kept].at.index;
-  if (pinned)
-    oldest = std::min(oldest, *pinned);
-  const auto wanted = bytes_behind >= policy.log_bytes ? 0 : policy.trailing_entries;
+  const auto oldest = snapshots[snapshots.size() - kept].at.index;
+  const auto wanted = bytes_behind >= policy.log_bytes ? 0 : policy.trailing_entries.value_or(default_trailing_entries);
   const auto trailing = std::min(wanted, newest.value());
   const auto up_to = std::min(oldest, newest - trailing);
   return forgetting{up_to, oldest};

@@ -37,8 +37,10 @@ peer_options capped(peer_options options) {
        {&limits.uncommitted_bytes, &limits.request_bytes, &limits.request_entries, &limits.in_flight_bytes,
         &limits.in_flight_entries, &limits.in_flight_requests, &limits.log_window_bytes, &limits.apply_backlog_bytes,
         &limits.proposal_bytes, &limits.waiting_reads, &limits.waiting_read_bytes, &limits.forwarded_bytes,
-        &options.state_hash_entries, &options.effect_bytes, &options.evaluation_piece_bytes})
+        &options.effect_bytes, &options.evaluation_piece_bytes})
     *count = std::min(*count, highest_setting);
+  if (options.state_hash_entries > highest_setting)
+    options.state_hash_entries = highest_setting;
   limits.snapshot_piece_bytes = std::min(limits.snapshot_piece_bytes, largest_message_bytes);
   snapshots.ratio_percent = std::min<std::size_t>(snapshots.ratio_percent, UINT32_MAX); // It multiplies a size.
   return options;
@@ -89,7 +91,7 @@ std::string validate(const peer_options& given) {
         {limits.snapshot_piece_bytes, "limits.snapshot_piece_bytes", "no snapshot could ever be sent"},
         {options.effect_bytes, "effect_bytes", no_service},
         {options.evaluation_piece_bytes, "evaluation_piece_bytes", "no long result could ever be sent"},
-        {options.snapshots.kept, "snapshots.kept", "nothing would stand for what the log forgets"}})
+        {options.snapshots.kept.value_or(default_snapshots_kept), "snapshots.kept", "nothing would stand for what the log forgets"}})
     if (count == 0)
       return std::string{name} + " must be at least 1: " + otherwise;
   return {};

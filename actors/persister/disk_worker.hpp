@@ -2,7 +2,7 @@
 /// The disk worker does the bulk I/O, so that no group commit waits for it. It reads old entries and prepares segments.
 /// It writes, checks, sends and receives snapshots. Long jobs run a chunk at a time, so that short ones need not wait.
 /// When it writes or checks a snapshot, it asks the persister for turns: see background_pace.hpp.
-/// Building a state from a snapshot runs in one piece, because its requester cannot go on without it.
+/// Views and `build` run on its `state_thread`, unless it is `scheduled`. All calls of the store stay on its own.
 #pragma once
 
 #include "actors/persister/persister.hpp"

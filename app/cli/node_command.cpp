@@ -362,7 +362,6 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   if (!web)
     web = start_http(settings, options.credentials);
   options.peer.has_long_evaluations = true;
-  options.peer.postpones_state_hashes = false; // The store keeps its checksum up to date.
   options.peer.limits.log_window_bytes = log_window_of(settings);
   const resp::node_stores stores{
       system,

@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 namespace troupe {
 
@@ -88,6 +89,13 @@ struct gather_limits {
   std::size_t answer_bytes = std::size_t{64} << 20;
 };
 
+/// Stands for an unset `snapshot_policy::trailing_entries`.
+inline constexpr std::uint64_t default_trailing_entries = 10'000;
+/// Stands for an unset `snapshot_policy::kept`.
+inline constexpr std::size_t default_snapshots_kept = 2;
+/// Stands for an unset `peer_options::state_hash_entries`.
+inline constexpr std::uint64_t default_state_hash_entries = 10'000;
+
 /// When a peer takes a snapshot by itself, and what of the log it keeps then. A peer with a bare service takes none by
 /// itself: the service says when.
 ///
@@ -104,11 +112,13 @@ struct snapshot_policy {
   std::size_t ratio_percent = 50;
   /// but in any case when it has this many.
   std::size_t most_log_bytes = std::size_t{4} << 30;
-  /// Entries kept although a snapshot covers them, so that a slightly slow follower needs no snapshot. Applies only
-  /// while the log after the oldest kept snapshot is shorter than `log_bytes`.
-  std::uint64_t trailing_entries = 10'000;
+  /// Entries kept although a snapshot covers them, so that a slightly slow follower needs no snapshot.
+  /// None are kept if the entries between the last two snapshots have `log_bytes` or more. That holds for a service, too.
+  /// Unset: 10,000, or 0 for a service whose policy is untouched.
+  std::optional<std::uint64_t> trailing_entries = {};
   /// Snapshots kept: the log is dropped only up to the oldest of them, and only when that one has been read back clean.
-  std::size_t kept = 2;
+  /// Unset: 2, or 1 for a service whose policy is untouched.
+  std::optional<std::size_t> kept = {};
 
   friend bool operator==(const snapshot_policy&, const snapshot_policy&) = default;
 };
@@ -122,11 +132,13 @@ struct peer_options {
   bool term_start_no_op = true;
   snapshot_policy snapshots;
   /// Replicas compare state checksums once per this many entries (`state_machine::state_hash`); 0: never.
-  /// See also `postpones_state_hashes`.
-  std::uint64_t state_hash_entries = 10'000;
+  /// Unset: 10,000, and a due checksum waits until checksums take only a fiftieth of the time.
+  /// It is then made even if no further command comes.
+  std::optional<std::uint64_t> state_hash_entries = {};
   /// After this time an unconfirmed read, or a forwarded request without an answer, ends with an error.
   /// At a `node`, so does an operation that waits for the state machine, one minimum election timeout later.
-  /// A command gets more time for as long as an earlier one finishes within each such span. A read gets none.
+  /// A command gets more time for as long as an earlier one finishes within each such span.
+  /// So does a read of a `node`, while the leader's answers to earlier reads arrive.
   /// Work that finishes nothing for this long counts as a hang: 60 s at most, and ten election timeouts at least.
   duration client_deadline = std::chrono::seconds{5};
   /// Seeds every random choice of the peer (election timeouts, vote rounds).
@@ -150,9 +162,6 @@ struct peer_options {
   bool has_long_evaluations = false;
   /// A longer result goes through the log in pieces of this size, if it may: see `evaluation::may_split`.
   std::size_t evaluation_piece_bytes = std::size_t{1} << 20;
-  /// At the default `state_hash_entries`, a due checksum waits until checksums take only a fiftieth of the time.
-  /// It is then made even if no further command comes.
-  bool postpones_state_hashes = true;
 };
 
 } // namespace troupe

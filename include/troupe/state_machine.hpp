@@ -105,6 +105,8 @@ public:
 
   /// For `load` and `build`: the program version that was in force when the state was saved. It is in force again.
   program_version saved_version = 1;
+  /// For `load` and `build`: the size of all chunks together; 0 if that is unknown.
+  std::uint64_t expected_bytes = 0;
 };
 
 /// A view of the state that stays as it was while commands go on being applied. May be read on another thread than
@@ -114,7 +116,7 @@ class state_view : public chunk_source {};
 /// A view of a state small enough to be copied whole.
 [[nodiscard]] std::unique_ptr<state_view> view_of(std::string state);
 
-/// All chunks of a source, one behind the other: for a state that fits in memory twice.
+/// All chunks of a source, one behind the other, in one buffer.
 [[nodiscard]] std::string read_all(chunk_source& chunks);
 
 /// A state that was built beside the present one.
@@ -202,7 +204,7 @@ public:
 
   /// Builds a second state from `chunks`. Runs on another thread while the current state serves, so it must not touch
   /// that state. Throws if the chunks are invalid. The default gathers the chunks, and passes them to `load` in
-  /// `take_place`.
+  /// `take_place`. When the node stops meanwhile, `next_chunk` throws, and `take_place` does not follow.
   [[nodiscard]] virtual std::unique_ptr<built_state> build(chunk_source& chunks);
 
   /// A checksum of the state. It must be quick, and equal for equal states whatever their history. Replicas compare

@@ -113,6 +113,9 @@ public:
   /// Like `finish`, but may return early. Calls `done` once, on any thread, or throws. A peer always calls this one.
   /// The default calls `finish` and then `done`.
   virtual void finish_later(finished done);
+
+  /// The free space where the snapshot is written; 0 if that is unknown. A copy of a state on disk leaves some of it.
+  [[nodiscard]] virtual std::uint64_t free_bytes() { return 0; }
 };
 
 /// A snapshot that is read. Used by one thread at a time, not the store's. Stays readable when the snapshot is removed
@@ -188,6 +191,10 @@ public:
   /// Whether a log of four times the usual length would easily fit. If so, peers take snapshots more rarely under heavy
   /// load. The persister asks after each completion, so it must not block.
   [[nodiscard]] virtual bool has_ample_space() const { return false; }
+
+  /// The free space that the log has seen last; 0 if that is unknown. A leader keeps no more log than that for a slow
+  /// follower. The persister asks after each completion, so it must not block.
+  [[nodiscard]] virtual std::uint64_t recent_free_bytes() const { return 0; }
 
   /// The cause, while the store `is_full`.
   [[nodiscard]] virtual disk_fault why_full() const { return disk_fault::no_space; }

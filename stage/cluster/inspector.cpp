@@ -75,7 +75,7 @@ void stage_inspector::check_snapshots(peer_id id, group_id group) {
   // A leader keeps what it sends, and all behind it, as long as the follower is waited for.
   if (now < world_.group(group).at(id).led_until + 12 * world_.knobs().options_of(id).times.election_timeout_max)
     return;
-  const auto kept = world_.knobs().peers.snapshots.kept;
+  const auto kept = world_.knobs().peers.snapshots.kept.value_or(default_snapshots_kept);
   if (const auto found = world_.files(id).snapshots(group); found > kept + world_.nodes() + 3)
     world_.runtime().judge().fail("I16: " + std::to_string(found) + " snapshots lie on the disk of node " + text(id)
                                   + ", and " + std::to_string(kept) + " are to be kept");

@@ -141,7 +141,7 @@ private:
     else if (what == "no-op")
       peers.term_start_no_op = need_on_or_off();
     else if (what == "state-hash")
-      peers.state_hash_entries = need_on_or_off() ? peer_options{}.state_hash_entries : 0;
+      peers.state_hash_entries = need_on_or_off() ? std::nullopt : std::optional<std::uint64_t>{0};
     else
       read_past(what);
   }

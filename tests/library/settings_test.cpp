@@ -46,10 +46,14 @@ std::vector<extreme_setting> all_extreme_settings() {
   OPTION(limits.snapshot_piece_bytes), OPTION(limits.log_window_bytes), OPTION(limits.apply_backlog_bytes);
   OPTION(limits.proposal_bytes), OPTION(limits.waiting_reads), OPTION(limits.waiting_read_bytes);
   OPTION(limits.forwarded_bytes), OPTION(snapshots.log_bytes), OPTION(snapshots.log_entries);
-  OPTION(snapshots.ratio_percent), OPTION(snapshots.most_log_bytes), OPTION(snapshots.trailing_entries);
-  OPTION(snapshots.kept), OPTION(state_hash_entries), OPTION(client_deadline), OPTION(seed);
+  OPTION(snapshots.ratio_percent), OPTION(snapshots.most_log_bytes), OPTION(client_deadline), OPTION(seed);
   OPTION(evaluation_limit), OPTION(effect_bytes), OPTION(evaluation_piece_bytes);
 #undef OPTION
+#define OPTIONAL(path)                                                                                                 \
+  add(                                                                                                                 \
+      #path, +[](node_config & config) -> auto& { return config.options.path.emplace(); })
+  OPTIONAL(snapshots.trailing_entries), OPTIONAL(snapshots.kept), OPTIONAL(state_hash_entries);
+#undef OPTIONAL
   for (const auto age : {duration{1}, duration::max()})
     all.push_back({"reads.max_age", age == duration{1} ? "one, stale" : "highest, stale", [age](node_config& config) {
                      config.reads = {read_policy::kind::stale, age};

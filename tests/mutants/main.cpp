@@ -15,6 +15,7 @@
 #include "tests/mutants/ended_session.hpp"
 #include "tests/mutants/known_seeds.hpp"
 #include "tests/mutants/reordered_queries.hpp"
+#include "tests/mutants/thin_follower.hpp"
 #include "tests/mutants/unawaited_replica.hpp"
 #include "tests/scripted/slow_counter.hpp"
 #include "tests/scripted/slow_services.hpp"
@@ -254,6 +255,8 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     result.violation = sharding::reordered_queries{seed}.play();
     return result;
   }
+  if (meant == mutant::U45)
+    return play_thin_follower(seed);
   if (meant >= mutant::H30 && meant <= mutant::H34)
     return play_repair(seed);
   if (needs_healing(meant))
@@ -302,6 +305,7 @@ bool share_runs(mutant one, mutant other) {
                       of >= mutant::H30 && of <= mutant::H34,
                       of == mutant::H35 || of == mutant::H36,
                       of == mutant::N24,
+                      of == mutant::U45,
                       of == mutant::Q15 || of == mutant::Q16,
                       of == mutant::H18,
                       of == mutant::C4 || of == mutant::H17 || of == mutant::R12 || of == mutant::H20 || of == mutant::T2 ? of

@@ -103,13 +103,13 @@ TEST_CASE("A due checksum waits for its fiftieth of the time, comes without a co
   CHECK(leader.hashes == 3);
 }
 
-TEST_CASE("Checksums go by the count of entries alone, if the count was changed or postponing is off") {
+TEST_CASE("Checksums go by the count of entries alone, if that count is set") {
   peer_options options;
   SUBCASE("another count") {
     options.state_hash_entries = 9'999;
   }
-  SUBCASE("as in the server") {
-    options.postpones_state_hashes = false;
+  SUBCASE("the usual count, as in the server") {
+    options.state_hash_entries = 10'000;
   }
   hashing_leader leader{options};
   for (int i = 0; i < 5; ++i)

@@ -137,6 +137,64 @@ TEST_CASE_FIXTURE(scheduled_leader, "A snapshot that was not written is tried ag
   CHECK(std::holds_alternative<take_state_view>(only<applier_request>()));
 }
 
+TEST_CASE_FIXTURE(scheduled_leader, "The next snapshot waits until the last compaction is durable") {
+  CHECK_FALSE(snapshot_at(5));
+  leader.hears(raft_event::compact{log_index{5}, log_index{5}});
+  apply(15);
+  CHECK(actions() == 0);
+  leader.disk_catches_up();
+  schedule.look();
+  CHECK(std::holds_alternative<take_state_view>(only<applier_request>()));
+}
+
+TEST_CASE_FIXTURE(scheduled_leader, "Small snapshots compact the log while a copy of a state on disk does not fit") {
+  context.copies.is_state_on_disk = true;
+  context.copies.waiting[peer_id{2}] = {.follower = peer_id{2}, .term = leader.state().term(), .incarnation = 1};
+  const auto write = [&](std::uint64_t index, bool is_copy) {
+    CHECK(std::get<take_state_view>(only<applier_request>()).omits_state != is_copy);
+    schedule.handle(
+        state_view_taken{.group = {}, .index = log_index{index}, .view = view_of({}), .omits_state = !is_copy});
+    const auto request = std::get<write_snapshot>(only<snapshot_request>());
+    CHECK(request.keeps_margin == is_copy);
+    const snapshot_written report{
+        {}, request.what, is_copy ? "no room" : "", is_copy ? disk_fault::no_space : disk_fault::none};
+    if (!is_copy)
+      leader.hears(report);
+    CHECK_FALSE(schedule.handle(report));
+  };
+  apply(1);
+  write(1, true);
+  for (const std::uint64_t index : {5, 10}) {
+    apply(index);
+    write(index, false);
+    CHECK(schedule.fault() == disk_fault::no_space);
+  }
+  const auto plan = schedule.handle(snapshot_checked{{}, std::get<check_snapshot>(only<snapshot_request>()).index, {}});
+  CHECK(plan.value_or(raft_event::compact{}).up_to == log_index{5});
+  context.now += 1s;
+  for (; leader.now() < context.now; leader.hears_of_follower(2, leader.last()))
+    leader.wait(100ms);
+  schedule.look();
+  write(10, true);
+}
+
+TEST_CASE_FIXTURE(scheduled_leader, "A short disk frees the log that a follower has pinned, without a new snapshot") {
+  CHECK_FALSE(snapshot_at(5));
+  schedule.handle(fetch_piece{peer_id{3}, leader.state().term(), 1, log_index{5}});
+  static_cast<void>(only<snapshot_request>());
+  for (const std::uint64_t index : {10, 15}) {
+    CHECK_FALSE(snapshot_at(index));
+    if (const auto plan =
+            schedule.handle(snapshot_checked{{}, std::get<check_snapshot>(only<snapshot_request>()).index, {}}))
+      leader.hears(*plan);
+    leader.disk_catches_up();
+  }
+  CHECK(leader.state().log.base().index == log_index{5});
+  CHECK_FALSE(schedule.release_log());
+  schedule.handle(persisted{.group = {}, .up_to = {}, .free_bytes = 1});
+  CHECK(schedule.release_log().value_or(raft_event::compact{}).up_to == log_index{10});
+}
+
 TEST_CASE_FIXTURE(scheduled_leader, "With ample space, a snapshot that is due soon after the last one waits") {
   schedule.handle(persisted{{}, {}, true});
   CHECK_FALSE(snapshot_at(5));

@@ -2,6 +2,7 @@
 #include "stage/cluster/register_workload.hpp"
 #include "stage/cluster/world.hpp"
 #include "stage/simulation.hpp"
+#include "tests/mutants/thin_follower.hpp"
 
 #include <doctest/doctest.h>
 
@@ -64,6 +65,13 @@ TEST_CASE("A snapshot of 16 MiB reaches a far follower within eleven round trips
       CHECK((runtime.now() - began.value()) / round_trip < 11);
       CHECK(sent_bytes == goal.snapshot_bytes);
     });
+  }
+}
+
+TEST_CASE("L18: a follower with spare bandwidth needs one snapshot, however many the leader takes meanwhile") {
+  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+    const auto result = play_thin_follower(seed);
+    CHECK_MESSAGE(!result.violation, "seed ", seed, ": ", result.violation.value_or(""));
   }
 }
 

@@ -9,13 +9,14 @@
 
 namespace troupe {
 
-/// A hash is due every `peer_options::state_hash_entries` entries. At that setting's default it also waits for its
+/// A hash is due every `peer_options::state_hash_entries` entries. If that setting is unset, it also waits for its
 /// share of the time. For example, a hash takes 40 ms. The next one is then proposed 1.96 s after its end, at the
 /// earliest. If it was due before, a tick proposes it, even if no further command comes.
 class hash_schedule {
 public:
   hash_schedule(const peer_options& options, bool is_state_hashed)
-      : every_{is_state_hashed ? options.state_hash_entries : 0}, is_paced_{is_paced(options)} {}
+      : every_{is_state_hashed ? options.state_hash_entries.value_or(default_state_hash_entries) : 0},
+        is_paced_{!options.state_hash_entries} {}
 
   /// Followers measure their hashes, too. So a new leader knows when the next one may come.
   /// The waits do not add up, because a follower or a replay does not set the pace.
@@ -54,10 +55,6 @@ public:
 
 private:
   static constexpr int time_share = 50; ///< Hashes take one part in so many.
-
-  static bool is_paced(const peer_options& options) {
-    return options.postpones_state_hashes && options.state_hash_entries == peer_options{}.state_hash_entries;
-  }
 
   std::uint64_t every_;
   bool is_paced_;

@@ -34,6 +34,7 @@ private:
 } // namespace
 
 void snapshot_schedule::look() {
+  pins_.follow();
   serve_orders();
   begin_due();
 }
@@ -82,14 +83,17 @@ void snapshot_schedule::handle(view_returned) {
 
 void snapshot_schedule::begin_due() {
   since_.entries = applied_ > newest().at.index ? applied_ - newest().at.index : 0;
+  // A snapshot that has failed is forgotten once it is not needed any more.
   if (is_copy_needed())
     ask_for_view(false);
-  else if (counts_time_ && is_replay_too_long(peer_.state.options.snapshots, since_, newest().size_bytes))
-    ask_for_view(false, true);
-  else if ((shrunk_at_ && since_.entries > 0) || is_log_long())
-    ask_for_view(peer_.copies.is_state_on_disk);
   else if (!is_busy_)
-    failure_ = {}; // The snapshot that failed is not needed any more.
+    copy_failure_.forget();
+  const bool is_urgent = counts_time_ && is_replay_too_long(peer_.state.options.snapshots, since_, newest().size_bytes);
+  const bool is_due = is_urgent || (shrunk_at_ && since_.entries > 0) || is_log_long();
+  if (is_due && peer_.state.disk.is_start_durable()) // Otherwise snapshots could come faster than old ones go.
+    ask_for_view(peer_.copies.is_state_on_disk, is_urgent);
+  else if (!is_due && !is_busy_)
+    failure_.forget();
   if (const auto offer = is_busy_ ? std::nullopt : std::exchange(offered_, {});
       offer && (offer->index > newest().at.index || is_damaged(offer->index)))
     handle(state_view_taken{{}, offer->index, std::make_shared<offered_state>(offer->state)}); // It is at level 1.
@@ -97,7 +101,7 @@ void snapshot_schedule::begin_due() {
 
 // Load is heavy if a snapshot is due soon after the last one. It then waits, until the log has four times the length.
 bool snapshot_schedule::is_log_long() const {
-  const std::size_t factor = has_ample_space_ && peer_.now < is_recent_until_ ? 4 : 1;
+  const std::size_t factor = disk_.has_ample_space && peer_.now < is_recent_until_ ? 4 : 1;
   const auto& policy = peer_.state.options.snapshots;
   return is_snapshot_due(policy, since_, newest().size_bytes)
       && (since_.bytes / factor >= policy.log_bytes || since_.entries / factor >= policy.log_entries
@@ -113,8 +117,12 @@ bool snapshot_schedule::is_copy_needed() const {
   });
 }
 
+snapshot_schedule::failure& snapshot_schedule::failure_of(bool omits_state) {
+  return peer_.copies.is_state_on_disk && !omits_state ? copy_failure_ : failure_;
+}
+
 bool snapshot_schedule::ask_for_view(bool omits_state, bool is_urgent) {
-  if (is_busy_ || !has_state_views_ || peer_.now < retries_at_)
+  if (is_busy_ || !has_state_views_ || peer_.now < failure_of(omits_state).retries_at)
     return false;
   peer_.emit(take_state_view{omits_state, is_urgent});
   return is_busy_ = true;
@@ -184,6 +192,7 @@ void snapshot_schedule::handle(state_view_taken taken) {
                            taken.offsets};
   write_snapshot content{
       peer_.state.group, {{log.term_at(index), index}, log.last_time(), 0}, encode(head), std::move(taken.view)};
+  content.keeps_margin = peer_.copies.is_state_on_disk && !omits_state_;
   if (is_for_order_ && orders_.front().borrows_view)
     end_order({}, std::move(content));
   else
@@ -197,14 +206,15 @@ snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& 
     end_order(report.trouble, {report.group, report.what, {}, nullptr});
   if (report.lacks_memory && !known_.empty() && known_.back().at.index > index)
     return {}; // It has given its memory to a snapshot that was received.
+  auto& failed = failure_of(omits_state_);
   if (!report.trouble.empty()) {
     peer_.log(fact::weight::warn, "event=snapshot_not_written index=", index, " why=", in_log_quotes(report.trouble));
     if (has_state_views_)
-      failure_ = {report.fault, report.lacks_memory, next_pause_for_space(failure_.pause)};
-    retries_at_ = peer_.now + std::max<duration>(failure_.pause, snapshot_retry_after);
+      failed = {report.fault, report.lacks_memory, next_pause_for_space(failed.pause)};
+    failed.retries_at = peer_.now + std::max<duration>(failed.pause, snapshot_retry_after);
     return {};
   }
-  failure_ = {};
+  failed.forget();
   damaged_.reset();
   is_recent_until_ = peer_.now + snapshot_is_recent_for;
   peer_.log(fact::weight::info, "event=snapshot index=", index, " bytes=", report.what.size_bytes);
@@ -214,6 +224,7 @@ snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& 
     return {}; // One that was received meanwhile reaches further.
   std::erase_if(known_, [&](const auto& each) { return each.at.index == index; }); // It replaces an unreadable one.
   known_.push_back(report.what);
+  pins_.note_snapshot(index, viewed_bytes_);
   since_.bytes -= std::min(since_.bytes, viewed_bytes_);
   since_.overtime -= std::min(since_.overtime, viewed_overtime_);
   const auto plan = plan_compaction();
@@ -225,8 +236,10 @@ snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& 
   planned_.up_to = std::max({plan->up_to, base, log_index{1}});
   if (planned_.up_to == base && oldest_needed_ >= planned_.oldest_snapshot)
     return {};
-  if (planned_.oldest_snapshot >= index)
-    return compact();
+  if (planned_.oldest_snapshot >= index) {
+    allowed_ = planned_;
+    return release_log();
+  }
   is_busy_ = true; // An older snapshot will stand for the log alone, so it must read back first.
   peer_.emit(check_snapshot{peer_.state.group, planned_.oldest_snapshot});
   return {};
@@ -234,29 +247,43 @@ snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_written& 
 
 std::optional<forgetting> snapshot_schedule::plan_compaction() {
   auto policy = peer_.state.options.snapshots;
-  const auto enough = std::clamp<std::size_t>(policy.kept, 1, 2);
+  const auto enough = std::clamp<std::size_t>(policy.kept.value_or(default_snapshots_kept), 1, 2);
   if (shrunk_at_ && known_.size() >= enough && known_[known_.size() - enough].at.index >= *shrunk_at_) {
     shrunk_at_.reset();
     policy.kept = enough;
     policy.trailing_entries = 0;
   }
-  return plan_forgetting(policy, known_, viewed_bytes_, oldest_being_sent());
+  return plan_forgetting(policy, known_, viewed_bytes_);
 }
 
 snapshot_schedule::compaction snapshot_schedule::handle(const snapshot_checked& report) {
   is_busy_ = false;
-  if (report.trouble.empty())
-    return compact();
+  if (report.trouble.empty()) {
+    allowed_ = planned_;
+    return release_log();
+  }
   // The log stays for another round, and goes when the next oldest snapshot is good.
   peer_.log(fact::weight::error, "event=snapshot_damaged index=", report.index, " why=", in_log_quotes(report.trouble));
   std::erase_if(known_, [&](const auto& each) { return each.at.index == report.index; });
   return {};
 }
 
-snapshot_schedule::compaction snapshot_schedule::compact() {
-  oldest_needed_ = planned_.oldest_snapshot;
+snapshot_schedule::compaction snapshot_schedule::release_log() {
+  const auto base = peer_.state.log.base().index;
+  if (allowed_ && allowed_->up_to < base) // A leader's snapshot has come meanwhile.
+    allowed_.reset();
+  if (!allowed_)
+    return {};
+  const auto lacks_space = [](disk_fault fault) { return fault != disk_fault::none && !is_resource_limit(fault); };
+  const bool is_full = lacks_space(peer_.state.room.fault()) || lacks_space(failure_.fault);
+  const auto plan = pins_.limit(*allowed_, is_full, disk_.free_bytes);
+  if (plan == allowed_)
+    allowed_.reset();
+  if (plan.up_to <= base && plan.oldest_snapshot <= oldest_needed_)
+    return {};
+  oldest_needed_ = std::max(oldest_needed_, plan.oldest_snapshot);
   std::erase_if(known_, [&](const auto& each) { return each.at.index < oldest_needed_; });
-  return raft_event::compact{planned_.up_to, oldest_needed_};
+  return raft_event::compact{std::max(plan.up_to, base), oldest_needed_};
 }
 
 void snapshot_schedule::note_installed(const snapshot_mark& what) {
@@ -270,13 +297,15 @@ void snapshot_schedule::note_installed(const snapshot_mark& what) {
 void snapshot_schedule::handle(const fetch_piece& request) {
   if (!peer_.core.is_current(request))
     return;
-  sending_[request.follower] = {request.index, request.term, peer_.now};
+  const auto sent = std::ranges::find(known_, request.index, [](const auto& each) { return each.at.index; });
+  if (sent != known_.end())
+    pins_.note_sending(request.follower, *sent);
   peer_.emit(request);
 }
 
 void snapshot_schedule::handle(const piece_read& read) {
   const auto& request = read.for_whom;
-  if (!read.trouble.empty()) {
+  if (!read.trouble.empty() && request.index >= oldest_needed_) { // An older one was removed on purpose.
     if (newest().at.index == request.index)
       damaged_ = request.index;
     if (warnings_.times(text(request.index), peer_.now) > 0)
@@ -284,7 +313,7 @@ void snapshot_schedule::handle(const piece_read& read) {
                 " why=", in_log_quotes(read.trouble),
                 is_damaged(request.index) && !has_state_views_ ? " remedy=\"let the service offer a snapshot\"" : "");
     if (is_damaged(request.index) && ask_for_view(false)) // The state is still there to make another.
-      retries_at_ = peer_.now + snapshot_retry_after;
+      failure_of(false).retries_at = peer_.now + snapshot_retry_after;
   }
   if (peer_.core.is_current(request))
     peer_.emit(to_replicator{request.follower, piece_fetched{request.index, request.offset, read.bytes}});
@@ -295,29 +324,8 @@ bool snapshot_schedule::needs_other_leader(const piece_read& read) const {
 }
 
 void snapshot_schedule::handle(const snapshot_reply& reply) {
-  const auto found = sending_.find(reply.about.from);
-  if (found == sending_.end() || found->second.index != reply.at.index || found->second.term != reply.about.term)
-    return;
-  found->second.asked_at = peer_.now;
-  if (reply.is_installed)
+  if (pins_.note_reply(reply) && reply.is_installed)
     peer_.log(fact::weight::info, "event=snapshot_sent index=", reply.at.index, " follower=", reply.about.from);
-}
-
-/// Returns the oldest snapshot that a follower needs. It counts while it replies, until it has a later entry.
-std::optional<log_index> snapshot_schedule::oldest_being_sent() {
-  const auto* leading = peer_.core.leadership();
-  std::optional<log_index> oldest;
-  std::erase_if(sending_, [&](const auto& each) {
-    const auto& [id, what] = each;
-    if (leading == nullptr || !leading->followers().contains(id) || what.term != peer_.state.term())
-      return true;
-    const auto match = leading->followers().at(id).match;
-    return peer_.now - what.asked_at > 10 * peer_.state.options.times.election_timeout_max || match > what.index
-        || match == peer_.state.log.last_index();
-  });
-  for (const auto& [id, what] : sending_)
-    oldest = std::min(what.index, oldest.value_or(what.index));
-  return oldest;
 }
 
 } // namespace troupe

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/peer/peer_context.hpp"
+#include "actors/peer/policies/log_pins.hpp"
 #include "actors/peer/snapshot_policy.hpp"
 #include "actors/support/log_throttle.hpp"
 
@@ -26,7 +27,7 @@ public:
   /// Begins a snapshot, if one is ordered, due or offered.
   void look();
   void handle(const applied& report);
-  void handle(const persisted& report) { has_ample_space_ = report.has_ample_space; }
+  void handle(const persisted& report) { disk_ = report; }
   /// While another snapshot is under way, the newest offer waits.
   void handle(const take_snapshot& offer);
   /// An order fails if the applier makes no progress towards its index for `peer_options::client_deadline`.
@@ -35,20 +36,22 @@ public:
   void handle(state_view_taken taken);
   [[nodiscard]] compaction handle(const snapshot_written& report);
   [[nodiscard]] compaction handle(const snapshot_checked& report);
+  /// Returns a compaction that has waited for followers, as far as they allow it now.
+  [[nodiscard]] compaction release_log();
   /// A leader's snapshot replaces all older ones.
   void note_installed(const snapshot_mark& what);
 
   /// Returns what the disk lacked for a snapshot that is still due.
-  [[nodiscard]] disk_fault fault() const { return failure_.fault; }
+  [[nodiscard]] disk_fault fault() const { return std::max(failure_.fault, copy_failure_.fault); }
   /// Returns whether such a snapshot was abandoned for lack of memory.
-  [[nodiscard]] bool lacks_memory() const { return failure_.lacks_memory; }
+  [[nodiscard]] bool lacks_memory() const { return failure_.lacks_memory || copy_failure_.lacks_memory; }
 
   /// Returns when the next no-op is due, or an order fails; `instant::max()` if never.
   [[nodiscard]] instant deadline() const;
   /// Returns whether a no-op is due now, and plans the next.
   [[nodiscard]] bool take_due_no_op();
 
-  // A snapshot stays while a follower is being sent it.
+  // See `log_pins` for what stays while a follower is sent a snapshot.
   void handle(const fetch_piece& request);
   void handle(const piece_read& read);
   void handle(const snapshot_reply& reply);
@@ -64,12 +67,9 @@ private:
     disk_fault fault = disk_fault::none;
     bool lacks_memory = false;
     duration pause{};
-  };
+    instant retries_at{};
 
-  struct sending {
-    log_index index;
-    term_number term;
-    instant asked_at;
+    void forget() { *this = {.retries_at = retries_at}; }
   };
 
   [[nodiscard]] snapshot_mark newest() const { return peer_.state.snapshot.value_or(snapshot_mark{}); }
@@ -82,8 +82,7 @@ private:
   [[nodiscard]] bool is_copy_needed() const;
   void note_size(std::uint64_t state_bytes);
   [[nodiscard]] std::optional<forgetting> plan_compaction();
-  [[nodiscard]] compaction compact();
-  [[nodiscard]] std::optional<log_index> oldest_being_sent();
+  [[nodiscard]] failure& failure_of(bool omits_state);
 
   peer_context& peer_;
   bool has_state_views_;
@@ -100,17 +99,18 @@ private:
   std::uint64_t peak_bytes_ = known_.empty() ? 0 : known_.back().size_bytes;
   std::optional<log_index> shrunk_at_; ///< Set until enough snapshots of the shrunk state are written.
   instant no_op_due_ = instant::max();
-  duration no_op_pause_{}; ///< The pause after the no-op that is due.
-  forgetting planned_;
+  duration no_op_pause_{};            ///< The pause after the no-op that is due.
+  forgetting planned_;                ///< It waits for its oldest snapshot to read back.
+  std::optional<forgetting> allowed_; ///< It waits for followers.
+  log_pins pins_{peer_};
   std::optional<take_snapshot> offered_;
   std::deque<order_snapshot> orders_; ///< They are served one at a time.
   bool is_for_order_ = false;         ///< The view or snapshot under way is for the first order.
   instant orders_fail_at_{};
-  bool has_ample_space_ = false;
+  persisted disk_;                           ///< The last report.
   instant is_recent_until_ = instant::min(); ///< Of the last snapshot that this peer wrote.
-  instant retries_at_{};
   failure failure_;
-  std::map<peer_id, sending> sending_;
+  failure copy_failure_; ///< Of a copy of a state on disk. The small snapshots go on meanwhile.
   std::optional<log_index> damaged_;
   log_throttle warnings_;
 };

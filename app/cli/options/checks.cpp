@@ -174,9 +174,10 @@ void derive(node_settings& node, std::vector<resolved_value>& values) {
   lower_defaults(node, values);
   derive_idle_heartbeat(node.peer.times, values);
   node.is_log_window_given = find_value(values, "log-window")->from != source::fallback;
-  node.has_default_snapshots = node.peer.snapshots == snapshot_policy{}
-      && find_value(values, "snapshot-log-size")->from == source::fallback
-      && find_value(values, "snapshot-log-entries")->from == source::fallback;
+  node.has_default_snapshots = std::ranges::all_of(
+      std::array{"snapshot-log-size", "snapshot-log-entries", "snapshot-ratio", "snapshot-max-log", "trailing-entries",
+                 "snapshots-kept"},
+      [&](const char* name) { return find_value(values, name)->from == source::fallback; });
   auto listen = find_value(values, "listen");
   auto own = own_entry(node);
   if (listen->from != source::none || own == nullptr)

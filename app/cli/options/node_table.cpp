@@ -519,19 +519,21 @@ void add_storage(std::vector<setting>& table) {
   table.push_back(a_count(named("trailing-entries", section,
                                 "How many entries stay in the log though a snapshot covers them. Raise it if "
                                 "followers need snapshots after short pauses."),
-                          usual.trailing_entries, 0, 1'000'000'000'000, [](program_options& options) -> std::uint64_t& {
-                            return node_of(options).peer.snapshots.trailing_entries;
+                          default_trailing_entries, 0, 1'000'000'000'000, [](program_options& options) -> std::uint64_t& {
+                            return node_of(options).peer.snapshots.trailing_entries.emplace();
                           }));
   table.push_back(a_count(named("snapshots-kept", section,
                                 "How many snapshots stay on disk, with the log back to the oldest. 1 saves space, "
                                 "but leaves no fallback for a damaged one."),
-                          usual.kept, 1, 100, policy(&snapshot_policy::kept)));
+                          default_snapshots_kept, 1, 100, [](program_options& options) -> std::uint64_t& {
+                            return node_of(options).peer.snapshots.kept.emplace();
+                          }));
   table.push_back(a_count(
       named("state-hash-entries", section,
             "Replicas compare checksums of their states once in this many entries; 0: never. Lower it to find a "
             "difference sooner."),
-      peer_options{}.state_hash_entries, 0, 1'000'000'000'000,
-      [](program_options& options) -> std::uint64_t& { return node_of(options).peer.state_hash_entries; }));
+      default_state_hash_entries, 0, 1'000'000'000'000,
+      [](program_options& options) -> std::uint64_t& { return node_of(options).peer.state_hash_entries.emplace(); }));
 }
 
 void add_client_bounds(std::vector<setting>& table) {
