@@ -237,6 +237,10 @@ constexpr std::array rows{
     mutant_row{mutant::U38, "U38", "a busy service gets one command at a time", "-"},
     mutant_row{mutant::U39, "U39", "a node takes a member's address from a caller", "-"},
     mutant_row{mutant::U40, "U40", "candidates that get slow pre-votes together stand together", "-"},
+    mutant_row{mutant::U41, "U41", "a restart applies no truncation to the copies in a shared log", "-"},
+    mutant_row{mutant::U42, "U42", "a restart keeps the copies of a log that a snapshot has made void", "-"},
+    mutant_row{mutant::U43, "U43", "entries that were dropped during their read are copied forward", "-"},
+    mutant_row{mutant::U44, "U44", "an idle group keeps all later segments of a shared log", "-"},
     mutant_row{mutant::U45, "U45", "a leader keeps its log only until a follower is past its snapshot", "-"},
 };
 

@@ -245,6 +245,10 @@ enum class mutant : std::uint8_t {
   U38,
   U39,
   U40,
+  U41,
+  U42,
+  U43,
+  U44,
   U45,
 };
 

@@ -227,6 +227,10 @@
   each(U38, service_gets_single_commands) \
   each(U39, address_from_caller) \
   each(U40, candidates_stay_together) \
+  each(U41, copy_outlives_truncation) \
+  each(U42, copy_outlives_void_log) \
+  each(U43, copies_dropped_entries) \
+  each(U44, idle_group_keeps_segments) \
   each(U45, log_kept_for_one_entry) \
   each(W1, switches_version_early) \
   each(W2, snapshot_omits_version) \

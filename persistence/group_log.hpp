@@ -6,6 +6,7 @@
 #include "troupe/types.hpp"
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
 namespace troupe {
@@ -69,8 +70,27 @@ public:
   /// those behind it are, and it is not before where it began so far.
   void begin(const log_start& start, bool voids, std::uint32_t segment);
 
-  /// Everything was read back. Returns whether the entries are consecutive from the start on; the log is then no longer
-  /// partial.
+  /// The segments that hold its entries, each with the bytes of those records.
+  [[nodiscard]] const std::map<std::uint32_t, std::uint64_t>& bytes_by_segment() const { return bytes_by_segment_; }
+
+  /// Returns its first records in `segment`, until they have `enough_bytes`.
+  [[nodiscard]] std::vector<record_place> places_in(std::uint32_t segment, std::uint64_t enough_bytes) const;
+
+  /// Returns whether that record is in the log, and has lost no entry to a truncation.
+  [[nodiscard]] bool has_whole(const record_place& place) const;
+
+  /// Points the index from a record to its durable copy. Does nothing if the record has left the log.
+  void relocate(const record_place& from, record_place to);
+
+  /// Keeps a copy that was read back aside. Later truncations and starts apply to it, too.
+  /// It cannot join the entries yet: those between may follow in later copies.
+  void note_copy(const record_place& place, term_number term) { copies_[place.last()] = {place, term}; }
+
+  /// Merges the copies with the other entries. If a hole remains, only the entries after it stay.
+  void merge_copies();
+
+  /// Everything was read back: merges the copies. Returns whether the entries are consecutive from the start on; the
+  /// log is then no longer partial.
   [[nodiscard]] bool complete();
 
   /// The records with the entries from `first` on, up to about `max_bytes` of payload and at least one; clipped to
@@ -78,12 +98,25 @@ public:
   [[nodiscard]] std::vector<record_place> locate(log_index first, log_index last, std::size_t max_bytes) const;
 
 private:
+  struct dated_place {
+    record_place place;
+    term_number term;
+  };
+
+  void push(const record_place& place, term_number term);
+  void clear_entries();
+  void uncount(const record_place& place);
+  void truncate_copies(log_index from);
   void forget_upto(log_index index);
+  [[nodiscard]] std::size_t position_of(const record_place& place) const;
 
   log_start start_;
   std::uint32_t start_segment_ = 0;
   std::vector<record_place> places_;
   std::vector<term_run> terms_;
+  std::map<std::uint32_t, std::uint64_t> bytes_by_segment_;
+  /// Only while the log is read back. By their last index, which a copy shares with the record that it replaces.
+  std::map<log_index, dated_place> copies_;
   bool is_partial_ = false;
 };
 

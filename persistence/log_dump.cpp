@@ -100,7 +100,8 @@ private:
         && bytes.substr(record_header_bytes + header.payload_bytes).starts_with(trailer_of(header.payload_bytes));
     switch (header.type) {
     case record_type::entries:
-      out_ << "entries term=" << header.term.value() << " first=" << header.first.value()
+    case record_type::copy:
+      out_ << (header.type == record_type::copy ? "copy" : "entries") << " term=" << header.term.value() << " first=" << header.first.value()
            << " last=" << header.first.value() + header.count - 1;
       is_good = is_good && batch_of(header, shared_bytes{nullptr, payload});
       break;

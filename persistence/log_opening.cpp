@@ -151,7 +151,7 @@ void log_storage::adopt(recovered_log log) {
       hint_->sync();
     });
   for (const auto& [number, salt] : log.salts) {
-    segment_in_use found{salt};
+    segment_in_use found{salt, 0, log.used_bytes[number]};
     const auto path = directory_ + "/" + segment_name(number);
     static_cast<void>(if_readable([&] { found.size_bytes = files_.size_of(path); })); // It may have been skipped.
     segments_[number] = std::make_shared<segment_in_use>(found);
@@ -198,11 +198,12 @@ log_storage::~log_storage() {
 void log_storage::judge_snapshots() {
   static const found_snapshots none;
   const auto& all = snapshots_.read_all();
+  const bool is_shared = votes_.groups().size() > 1;
   for (const auto& [group, log] : groups_) {
     const auto at = all.find(group);
     const auto& found = at == all.end() ? none : at->second;
     if (report_.lost && (is_without_beginning(group) || lacks_damaged_snapshot(log, found)))
-      if (const auto start = new_beginning(log, found, votes_.of(group).current_term)) {
+      if (const auto start = new_beginning(log, found, votes_.of(group).current_term, is_shared)) {
         beginnings_[group] = *start;
         report_.begun_anew[group] = start->before.index;
         continue;

@@ -200,6 +200,7 @@ std::optional<bad_record> log_reader::walk(const std::string& path, readable_fil
     durable_ = std::max(durable_, found->header.synced_upto);
     ++log_.report.records;
     log_.report.bytes += size;
+    log_.used_bytes[end.segment.number] += size;
     if (end.next_lsn <= durable_ + 1)
       log_.unproven = {end.offset, {}};
     else // As it was checked: what is read anew later can be what the disk has, and that can be older.
@@ -238,7 +239,8 @@ std::optional<bad_record> log_reader::take(const std::string& path, readable_fil
     return bad_record{end.offset, size, "the record's trailer is not whole"};
   const auto payload = bytes.substr(record_header_bytes, header.payload_bytes);
   switch (header.type) {
-  case record_type::entries: return take_entries(path, payload, header);
+  case record_type::entries:
+  case record_type::copy: return take_entries(path, payload, header);
   case record_type::truncation: take_truncation(path, header); return std::nullopt;
   case record_type::start: return take_start(path, payload, header);
   }
@@ -254,15 +256,25 @@ std::optional<bad_record> log_reader::take_entries(const std::string& path, std:
   // The bytes outlive the batch, which lives only here.
   if (!batch_of(header, shared_bytes{nullptr, payload}))
     return bad_record{end.offset, record_bytes(header.payload_bytes), "the entries do not match their checksum"};
-  auto& group = this->group(header.group);
-  if (!group.continues_with(header.first, header.term))
+  if (const auto& group = this->group(header.group); !index_entries(header))
     throw storage_error{path, end.offset,
                         "entries from index " + std::to_string(header.first.value()) + " of term "
                             + std::to_string(header.term.value()) + " in group " + std::to_string(header.group.value())
                             + ", whose log ends at index " + std::to_string(group.last().value()) + " of term "
                             + std::to_string(group.last_term().value()) + ": the log has a hole"};
-  group.append(place_of(header, end), header.term);
   return std::nullopt;
+}
+
+/// Adds the entries or the copy at the end to their group's log. Returns false if entries do not continue that log.
+bool log_reader::index_entries(const record_header& header) {
+  auto& group = this->group(header.group);
+  if (header.type == record_type::copy)
+    group.note_copy(place_of(header, *log_.end), header.term);
+  else if (group.continues_with(header.first, header.term))
+    group.append(place_of(header, *log_.end), header.term);
+  else
+    return false;
+  return true;
 }
 
 std::optional<bad_record> log_reader::take_start(const std::string& path, std::string_view payload,
@@ -461,15 +473,13 @@ bool log_reader::note_damage(const storage_error& damaged) {
   return true;
 }
 
-/// Skips the bad record at the end, if its header is good and names entries that continue their log.
+/// Skips the bad record at the end, if its header is good and names a copy, or entries that continue their log.
 bool log_reader::skip_entries(readable_file& segment) {
   auto& end = *log_.end;
   const auto found = decode_header(segment.at(end.offset, record_header_bytes), end.segment.salt);
-  if (!found || found->header.type != record_type::entries || found->header.count == 0
-      || !group(found->header.group).continues_with(found->header.first, found->header.term))
+  if (!found || !skipped_.may_be_bad_entries(found->header) || !index_entries(found->header))
     return false;
   const auto& header = found->header;
-  group(header.group).append(place_of(header, end), header.term);
   skipped_.note_bad_entries(header);
   end = {end.segment, end.offset + record_bytes(header.payload_bytes), end.next_lsn + 1, found->checksum};
   log_.unproven = {end.offset, {}};

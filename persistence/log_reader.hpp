@@ -68,6 +68,7 @@ private:
                                                const decoded_header& found);
   [[nodiscard]] std::optional<bad_record> take_entries(const std::string& path, std::string_view payload,
                                                        const record_header& header);
+  [[nodiscard]] bool index_entries(const record_header& header);
   [[nodiscard]] std::optional<bad_record> take_start(const std::string& path, std::string_view payload,
                                                      const record_header& header);
   void take_truncation(const std::string& path, const record_header& header);

@@ -74,7 +74,7 @@ void log_storage::submit(std::vector<log_write> writes, std::function<void()> do
 
 void log_storage::write(std::vector<log_write> writes) {
   check_usable();
-  TROUPE_ASSERT(!is_holding(), "nothing is written while writes are held");
+  TROUPE_ASSERT(!is_holding() || (unwritten_.empty() && unsynced_.empty()), "nothing is written while writes are held");
   failed_ = true; // Until it turns out well.
   unwritten_ = std::move(writes);
   write_records();
@@ -86,6 +86,7 @@ void log_storage::sync() {
   failed_ = true;
   if (save_votes() && !tail_.has_pending() && sync_segment()) {
     unsynced_.clear();
+    relocate_copies();
     // Now, and not before: these are what the log before the start may still need.
     for (const auto& [group, index] : std::exchange(outdated_, {}))
       removals_.push_back(snapshots_.removal_below(group, index));
@@ -124,7 +125,8 @@ void log_storage::write_records() {
   repeat_starts();
   if (!flush())
     return;
-  unsynced_.push_back(std::exchange(unwritten_, {})); // Until it is durable: the tail points into it.
+  if (!unwritten_.empty())
+    unsynced_.push_back(std::exchange(unwritten_, {})); // Until it is durable: the tail points into it.
   next_write_ = 0;
 }
 
@@ -157,6 +159,7 @@ bool log_storage::begin(group_id group, const log_start& start) {
   log.begin(start, header.voids, tail_.add(start, header).segment);
   outdated_[group] = start.oldest_snapshot;
   may_retire_ = true;
+  may_copy_ = true;
   return true;
 }
 
@@ -167,6 +170,7 @@ bool log_storage::truncate(group_id group, log_index from) {
   if (!make_room(record_bytes(0)))
     return false;
   groups_[group].truncate(from);
+  may_copy_ = true;
   if (TROUPE_MUTANT(P12))
     return true;
   record_header header;
@@ -182,13 +186,7 @@ bool log_storage::append(group_id group, const entry_batch& batch) {
   TROUPE_ASSERT(batch.term() <= votes_.of(group).current_term, "the term of an entry is remembered before the entry");
   if (!make_room(record_bytes(batch.payload().size())))
     return false;
-  record_header header;
-  header.group = group;
-  header.term = batch.term();
-  header.first = batch.first();
-  header.leader_time = batch.leader_time();
-  header.count = batch.count();
-  header.payload_checksum = batch.checksum();
+  const auto header = header_of(record_type::entries, group, batch);
   groups_[group].append(tail_.add(header, batch.payload().view()), batch.term());
   return true;
 }
@@ -200,7 +198,7 @@ void log_storage::repeat_starts() {
   auto needed = tail_.segment().number;
   for (const auto& [group, log] : groups_)
     if (!log.places().empty())
-      needed = std::min(needed, log.places().front().segment);
+      needed = std::min(needed, log.bytes_by_segment().begin()->first);
   for (auto& [group, log] : groups_) {
     if (needed == segments_.begin()->first || log.start_segment() == 0 || log.start_segment() >= needed)
       continue;
@@ -278,6 +276,8 @@ bool log_storage::roll(std::uint64_t record_bytes) {
   auto segment = supply_.make_next(header);
   if (!segment)
     return false;
+  segments_.at(tail_.segment().number)->used_bytes = tail_.end().offset - segment_header_bytes;
+  may_copy_ = true;
   enter(header, std::move(segment));
   report_sync();
   // Before any record in it: a last segment that goes missing is missed.
@@ -308,9 +308,13 @@ read_plan log_storage::plan_read(const log_range& range) {
 resolved_read log_storage::resolve(const log_range& range) const {
   const auto found = groups_.find(range.group);
   TROUPE_ASSERT(found != groups_.end(), "the group has entries");
-  const auto& log = found->second;
+  return resolve(range, found->second.locate(range.first, range.last, range.max_bytes));
+}
+
+resolved_read log_storage::resolve(const log_range& range, const std::vector<record_place>& places) const {
+  const auto& log = groups_.at(range.group);
   resolved_read what{directory_, range.group, {}, {}, range.first, range.last, range.max_bytes, first_unchecked_};
-  for (const auto& place : log.locate(range.first, range.last, range.max_bytes)) {
+  for (const auto& place : places) {
     if (what.records.empty() || what.records.back().place.segment != place.segment)
       what.segments.push_back(segments_.at(place.segment));
     what.records.push_back({place, log.term_at(std::max(place.first, log.start().before.index.next())),
@@ -341,14 +345,19 @@ std::optional<chore> log_storage::next_chore() {
     next = supply_.next_chore(tail_.end().offset, is_full(), tail_.usual_sync_bytes() >= options_.large_sync_bytes);
   if (!next && is_holding())
     next = [] {}; // There is room again for the usual, and what is held is larger: its end is the time to try.
-  // Old snapshots go with any chore: under load there are always segments to retire.
+  copy_step_ = plan_copies();
+  if (!next && copy_step_)
+    next = [] {};
+  // Old snapshots and copies go with any chore: under load there are always segments to retire.
   std::ranges::move(std::exchange(removals_, {}), std::back_inserter(*removals_under_way_));
   if (next)
-    next = [removals = removals_under_way_, other = std::move(*next), fault = fault_of_chore_] {
+    next = [removals = removals_under_way_, other = std::move(*next), step = copy_step_, fault = fault_of_chore_] {
       last_disk_fault() = disk_fault::none;
       std::erase_if(*removals, [](const chore& remove) { return if_room(remove); });
       other();
       *fault = std::exchange(last_disk_fault(), disk_fault::none);
+      if (step)
+        step->read();
     };
   chore_running_ = next.has_value();
   return next;
@@ -360,6 +369,7 @@ void log_storage::chore_done() {
   take_fault(*fault_of_chore_);
   supply_.chore_done();
   look_after_leaving();
+  write_copies();
   if (!is_holding())
     return;
   check_usable();
@@ -449,8 +459,10 @@ std::optional<chore> log_storage::retire_prefix() {
 /// The names of segments that have left the log stay where a call found no room: they are tried again with
 /// those that leave next, and on a full disk whenever room is looked for.
 void log_storage::look_after_leaving() {
-  if (leaving_ && leaving_->are_gone)
+  if (leaving_ && leaving_->are_gone) {
     leaving_.reset();
+    may_copy_ = true;
+  }
   may_retire_ = may_retire_ || (leaving_ && is_full());
 }
 

@@ -3,10 +3,11 @@
 ///
 /// Start reading at record.hpp (the bytes), then segment.hpp (the files), recovery.hpp (what is believed after a
 /// crash), hint_file.hpp (what was durable), log_tail.hpp (where the log goes on), group_log.hpp (the index in memory),
-/// segment_supply.hpp (room, and the lack of it) and vote_file.hpp (terms and votes).
+/// segment_supply.hpp (room, and the lack of it), copy_rules.hpp (how a shared log shrinks) and vote_file.hpp (terms and votes).
 #pragma once
 
 #include "messages/sync_reporter.hpp"
+#include "persistence/copy_step.hpp"
 #include "persistence/file_system.hpp"
 #include "persistence/group_log.hpp"
 #include "persistence/hint_file.hpp"
@@ -69,12 +70,14 @@ struct log_options {
 /// Where a write into room that was set aside finds none (blocks shared with a copy), or a sync does (quotas, NFS),
 /// all that is not durable yet is held, and written again later: nothing of it is told before.
 ///
-/// A prefix of the log goes when no group needs it any more, segment by segment.
+/// A prefix of the log goes when no group needs it any more, segment by segment. With several groups, chores copy the
+/// records that keep old segments forward (copy_rules.hpp).
 ///
 /// Errors: `io_error` and `storage_error`. After any of them from `write`, `sync` or `submit` the object refuses all
 /// further work: what the disk holds is then unknown, and only a recovery from scratch may find out.
 ///
-/// Memory: 24 bytes per entry batch in the log, 16 per change of term, about 200 per group. No payloads.
+/// Memory: 24 bytes per entry batch in the log, 16 per change of term, about 300 per group, and 48 per
+/// segment that holds entries of a group. No payloads, except those of one step of copying.
 class log_storage final : public storage, public sync_reporter {
 public:
   /// Makes the log if the directory has none, else recovers it. Throws `storage_error` if what is there cannot be
@@ -93,7 +96,7 @@ public:
   /// only: terms and votes before log records that follow them, and a segment that is left for the next.
   void write(std::vector<log_write> writes);
 
-  /// Reports the syncs that `write` makes by itself.
+  /// Reports the syncs that `write` and `chore_done` make by themselves.
   void report_syncs_to(std::function<void()> report) override { report_sync_ = std::move(report); }
 
   /// Makes everything written durable.
@@ -103,9 +106,9 @@ public:
 
   /// Prepares the next segment once the current one is a quarter full, and the reserve; takes segments out of the log
   /// that no group needs; removes snapshots that a durable start has declared outdated; syncs the hint after so many
-  /// syncs of the log.
+  /// syncs of the log. Reads the records that are to be copied forward.
   [[nodiscard]] std::optional<chore> next_chore() override;
-  /// Goes on with the writes that are held, if there is room now.
+  /// Writes and syncs the copies that the chore has read. Goes on with the writes that are held, if there is room now.
   void chore_done() override;
 
   /// No spare can be made for lack of room and the current segment is half full, or the reserve is not whole. Until
@@ -123,6 +126,7 @@ public:
   [[nodiscard]] std::uint64_t recent_free_bytes() const override { return free_bytes_; }
 
   /// Are writes held for lack of room? They are neither durable nor readable yet, and nothing more may be written.
+  /// Copies may be held, too. The next write then waits behind them.
   [[nodiscard]] bool is_holding() const {
     return next_write_ < unwritten_.size() || tail_.has_pending() || votes_.has_pending();
   }
@@ -166,12 +170,18 @@ private:
   [[nodiscard]] bool roll(std::uint64_t record_bytes);
   [[nodiscard]] segment_header next_header(std::uint32_t number, std::uint64_t size_bytes) const;
   void enter(const segment_header& header, std::unique_ptr<file> segment);
+  [[nodiscard]] std::shared_ptr<copy_step> plan_copies();
+  [[nodiscard]] bool is_short_of_room() const { return supply_.lacks_room() || is_holding(); }
+  [[nodiscard]] bool has_room_to_copy(std::uint32_t segment) const;
+  void write_copies();
+  void relocate_copies();
   [[nodiscard]] std::optional<chore> retire_prefix();
   void look_after_leaving();
   [[nodiscard]] std::optional<std::string> find_missing_segment();
   [[nodiscard]] std::uint32_t oldest_needed() const;
   [[nodiscard]] log_hint hint() const;
   [[nodiscard]] resolved_read resolve(const log_range& range) const;
+  [[nodiscard]] resolved_read resolve(const log_range& range, const std::vector<record_place>& places) const;
   void check_usable() const;
   void report_sync() const;
   void take_fault(disk_fault& found);
@@ -188,7 +198,7 @@ private:
   /// Where the log goes on.
   log_tail tail_;
   /// From the first of the log to the one it goes on in.
-  std::map<std::uint32_t, std::shared_ptr<const segment_in_use>> segments_;
+  std::map<std::uint32_t, std::shared_ptr<segment_in_use>> segments_;
   /// Segments from this one on may have been written since their headers were last checked.
   std::uint32_t first_unchecked_ = 0;
   /// The last loss that the log was cut for, as far as the hint may know.
@@ -197,6 +207,12 @@ private:
   std::map<group_id, log_start> beginnings_;
   /// A start was written: segments may have become free.
   bool may_retire_ = true;
+  /// Segments were added or removed, or records have left the index: copying may have become due.
+  bool may_copy_ = true;
+  /// What the running chore reads.
+  std::shared_ptr<copy_step> copy_step_;
+  /// Copies in the log that are not durable yet. The tail points into them, and the index still to their originals.
+  std::vector<record_copy> unsynced_copies_;
   /// Segments from `first` on that have left the log. A chore removes their names, and says so.
   struct leaving_segments {
     std::uint32_t first;

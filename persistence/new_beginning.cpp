@@ -4,8 +4,9 @@
 
 namespace troupe {
 
-std::optional<log_start> new_beginning(const group_log& left, const found_snapshots& found, term_number remembered) {
-  if (found.whole.empty() && found.damaged.empty())
+std::optional<log_start> new_beginning(const group_log& left, const found_snapshots& found, term_number remembered, bool may_have_copies) {
+  const bool needs_snapshot = !may_have_copies || left.start().before.index > log_index{};
+  if (needs_snapshot && found.whole.empty() && found.damaged.empty())
     return std::nullopt;
   // A snapshot can be durable before the term it was made in: its node was not in that term.
   const auto newest = std::find_if(found.whole.rbegin(), found.whole.rend(),

@@ -82,6 +82,18 @@ std::optional<log_start> start_of(const record_header& header, std::string_view 
   return log_start{{header.term, header.first}, header.leader_time, log_index{get_le<std::uint64_t>(payload.data())}};
 }
 
+record_header header_of(record_type type, group_id group, const entry_batch& batch) {
+  record_header header;
+  header.type = type;
+  header.group = group;
+  header.term = batch.term();
+  header.first = batch.first();
+  header.leader_time = batch.leader_time();
+  header.count = batch.count();
+  header.payload_checksum = batch.checksum();
+  return header;
+}
+
 std::optional<entry_batch> batch_of(const record_header& header, shared_bytes payload) {
   return entry_batch::verify(header.term, header.first, header.count, header.leader_time, header.payload_checksum,
                              std::move(payload));

@@ -4,7 +4,7 @@
 /// Header, 72 bytes:
 ///
 ///      0  u32  magic 54 52 52 4c ("TRRL")
-///      4  u8   type: 1 entries, 2 truncation, 3 start
+///      4  u8   type: 1 entries, 2 truncation, 3 start, 4 copy
 ///      5  u8   flags: 1 (of a start): the log's entries so far are void, all of them; else 0
 ///      6  u16  0
 ///      8  u32  bytes of the payload
@@ -21,6 +21,9 @@
 ///
 /// Then the payload (of entries: see troupe/entry.hpp; of a start: u64, the index of the oldest snapshot that is
 /// needed; of a truncation: none), then 4 to 11 bytes of 5a up to a multiple of 8: the trailer.
+///
+/// A copy is laid out like entries. It repeats entries that its group's log has at that point, so that their old segment
+/// can go (copy_rules.hpp). Only a log with several groups has copies. Releases up to 0.8 refuse the type.
 ///
 /// Why each part: the header checksum covers length and type, so nothing is allocated or skipped because of a damaged
 /// length. The chain and the lsn refuse records that were dropped, doubled or moved. The salt refuses records that an
@@ -45,7 +48,12 @@ inline constexpr std::size_t record_header_bytes = 72;
 inline constexpr std::size_t record_alignment = 8;
 
 /// Numbers on disk; never changed.
-enum class record_type : std::uint8_t { entries = 1, truncation = 2, start = 3 };
+enum class record_type : std::uint8_t { entries = 1, truncation = 2, start = 3, copy = 4 };
+
+/// Returns whether the payload of such a record is a batch of entries.
+[[nodiscard]] constexpr bool holds_entries(record_type type) {
+  return type == record_type::entries || type == record_type::copy;
+}
 
 /// A record without its payload.
 struct record_header {
@@ -93,7 +101,10 @@ inline constexpr std::size_t start_payload_bytes = 8;
 /// The start in a start record; nothing if the payload does not match it.
 [[nodiscard]] std::optional<log_start> start_of(const record_header& header, std::string_view payload);
 
-/// The batch in an entries record; nothing if the payload does not match it.
+/// Returns the header of a record that holds `batch`, without what follows from its place.
+[[nodiscard]] record_header header_of(record_type type, group_id group, const entry_batch& batch);
+
+/// The batch in an entries record or a copy; nothing if the payload does not match it.
 [[nodiscard]] std::optional<entry_batch> batch_of(const record_header& header, shared_bytes payload);
 
 } // namespace troupe

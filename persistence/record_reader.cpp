@@ -43,7 +43,7 @@ entry_batch check_record(const std::string& path, group_id group, const wanted_r
   if (!found)
     throw refuse("damaged: the record's header does not match its checksum");
   const auto& header = found->header;
-  if (header.type != record_type::entries || header.group != group || header.first != wanted.place.first
+  if (!holds_entries(header.type) || header.group != group || header.first != wanted.place.first
       || header.term != wanted.term || header.payload_bytes != wanted.place.payload_bytes
       || header.count < wanted.place.count)
     throw refuse("damaged: another record than the one that was written there");

@@ -17,6 +17,7 @@ namespace troupe {
 struct segment_in_use {
   std::uint32_t salt = 0;
   std::uint64_t size_bytes = 0; ///< 0 if the start has skipped it.
+  std::uint64_t used_bytes = 0; ///< Of its records. Known once the log has gone on to the next segment.
 };
 
 /// A record to read, and what it must turn out to be.
@@ -31,7 +32,7 @@ struct wanted_record {
 struct resolved_read {
   std::string directory;
   group_id group;
-  /// In order, consecutive, at least one.
+  /// In the order of their entries, at least one.
   std::vector<wanted_record> records;
   /// As long as these live, the segments stay where they are.
   std::vector<std::shared_ptr<const segment_in_use>> segments;

@@ -92,6 +92,8 @@ struct recovered_log {
   std::optional<log_end> end;
   /// Salts of the segments, by their numbers.
   std::map<std::uint32_t, std::uint32_t> salts;
+  /// Bytes of the good records in each segment.
+  std::map<std::uint32_t, std::uint64_t> used_bytes;
   std::optional<found_hint> hint;
   unproven_tail unproven;
   std::vector<segment_header> rebuilt_headers;

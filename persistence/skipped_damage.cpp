@@ -16,6 +16,12 @@ bool continues_snapshot(const group_log& log, const log_position& snapshot) {
 
 } // namespace
 
+bool skipped_damage::may_be_bad_entries(const record_header& header) const {
+  // Unlike entries, a copy does not show where its group's log ends. So it cannot limit what a gap has held.
+  const bool hides_gap = header.type == record_type::copy && has_gap_ && !damaged_up_to_.contains(header.group);
+  return holds_entries(header.type) && header.count > 0 && !hides_gap;
+}
+
 void skipped_damage::note_bad_entries(const record_header& header) {
   auto& up_to = damaged_up_to_[header.group];
   up_to = std::max(up_to, header.first + (header.count - 1));
@@ -55,9 +61,10 @@ std::optional<std::map<group_id, log_start>> skipped_damage::find_starts(const g
     return std::nullopt;
   std::map<group_id, log_start> starts;
   for (const auto& [group, damaged] : damaged_up_to_) {
-    const auto& entries = groups.at(group);
-    if (damaged <= entries.start().before.index)
+    if (damaged <= groups.at(group).start().before.index)
       continue;
+    auto entries = groups.at(group); // The reader may go on with the unmerged log.
+    entries.merge_copies();
     const auto first = entries.places().empty() ? log_index{} : entries.places().front().first;
     for (const auto& each : sound_snapshots(group))
       if (each.at.index >= damaged && each.at.index.next() >= first && continues_snapshot(entries, each.at))
@@ -71,8 +78,10 @@ std::optional<std::map<group_id, log_start>> skipped_damage::find_starts(const g
 bool skipped_damage::cover(group_logs& groups, std::uint32_t segment) {
   const auto starts = find_starts(groups);
   if (starts)
-    for (const auto& [group, start] : *starts)
+    for (const auto& [group, start] : *starts) {
+      groups.at(group).merge_copies();
       groups.at(group).begin(start, false, segment);
+    }
   return starts.has_value();
 }
 

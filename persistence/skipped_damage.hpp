@@ -22,7 +22,9 @@ public:
   skipped_damage(file_system& files, std::string directory, const disk_identity& owner)
       : files_{files}, directory_{std::move(directory)}, owner_{owner} {}
 
-  /// Notes an entries record with a good header and a bad payload.
+  /// Returns whether `note_bad_entries` can account for a record with this header.
+  [[nodiscard]] bool may_be_bad_entries(const record_header& header) const;
+  /// Notes an entries record or a copy with a good header and a bad payload.
   void note_bad_entries(const record_header& header);
   /// Notes that a segment may lose the entries that were read from it.
   void note_bad_segment(const group_logs& groups, std::uint32_t segment);

@@ -17,6 +17,7 @@
 #include "tests/mutants/reordered_queries.hpp"
 #include "tests/mutants/thin_follower.hpp"
 #include "tests/mutants/unawaited_replica.hpp"
+#include "tests/persistence/shared_log_story.hpp"
 #include "tests/scripted/slow_counter.hpp"
 #include "tests/scripted/slow_services.hpp"
 
@@ -97,6 +98,11 @@ bool needs_healing(mutant awake) {
 bool needs_services(mutant awake) {
   return awake == mutant::U13 || awake == mutant::U14 || awake == mutant::U20 || awake == mutant::U21
       || awake == mutant::U37 || awake == mutant::U38;
+}
+
+/// Returns whether a mutant needs `play_shared_log`.
+bool needs_shared_log(mutant awake) {
+  return awake >= mutant::U41 && awake <= mutant::U44;
 }
 
 /// Returns whether a mutant needs a sharded server.
@@ -250,6 +256,11 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     result.violation = play_slow_services(seed);
     return result;
   }
+  if (needs_shared_log(meant)) {
+    run_result result;
+    result.violation = play_shared_log(seed).violation;
+    return result;
+  }
   if (meant == mutant::H35 || meant == mutant::H36) {
     run_result result;
     result.violation = sharding::reordered_queries{seed}.play();
@@ -300,6 +311,7 @@ bool share_runs(mutant one, mutant other) {
                       needs_lab(of),
                       needs_healing(of),
                       needs_services(of),
+                      needs_shared_log(of),
                       of >= mutant::G1 && of <= mutant::G11,
                       of >= mutant::W1 && of <= mutant::W8,
                       of >= mutant::H30 && of <= mutant::H34,

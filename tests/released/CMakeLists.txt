@@ -72,3 +72,8 @@ foreach(cluster cluster "sharded cluster with TLS" "full cache")
   set_tests_properties("released: ${upgrade}" PROPERTIES ENVIRONMENT TROUPE_OLD_PROGRAM=${old}/troupe TIMEOUT 900
                        FAIL_REGULAR_EXPRESSION "test cases: +0 ")
 endforeach()
+set(refusal "the program of ${release} refuses a shared log with copies")
+troupe_released_test(${refusal} program_${release} persistence_tests --no-skip
+                     "--test-case=Release ${release} refuses a log with copies")
+set_tests_properties("released: ${refusal}" PROPERTIES ENVIRONMENT TROUPE_OLD_PROGRAM=${old}/troupe
+                     FAIL_REGULAR_EXPRESSION "test cases: +0 ")
