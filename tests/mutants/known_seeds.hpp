@@ -59,7 +59,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::U15, 6},  known_seed{mutant::U16, 6},      known_seed{mutant::U17, 6},
     known_seed{mutant::U18, 37}, known_seed{mutant::U19, 37},     known_seed{mutant::U34, 2},
     known_seed{mutant::U35, 37}, known_seed{mutant::U36, 6},      known_seed{mutant::U39, 4},
-    known_seed{mutant::K11, 4},  known_seed{mutant::U40, 100},
+    known_seed{mutant::K11, 4},  known_seed{mutant::U40, 100}, known_seed{mutant::U42, 2},
 };
 
 } // namespace troupe
