@@ -256,7 +256,8 @@ std::optional<bad_record> log_reader::take_entries(const std::string& path, std:
   // The bytes outlive the batch, which lives only here.
   if (!batch_of(header, shared_bytes{nullptr, payload}))
     return bad_record{end.offset, record_bytes(header.payload_bytes), "the entries do not match their checksum"};
-  if (const auto& group = this->group(header.group); !index_entries(header))
+  const auto& group = this->group(header.group);
+  if (!index_entries(header))
     throw storage_error{path, end.offset,
                         "entries from index " + std::to_string(header.first.value()) + " of term "
                             + std::to_string(header.term.value()) + " in group " + std::to_string(header.group.value())
