@@ -13,6 +13,7 @@
 #include "actors/port/courier.hpp"
 #include "actors/port/effect_relay.hpp"
 #include "actors/port/port.hpp"
+#include "actors/recovered_state.hpp"
 #include "actors/running_node.hpp"
 #include "messages/features.hpp"
 #include "messages/log_offsets.hpp"
@@ -515,6 +516,15 @@ log_index node::backup(const std::string& path) {
 log_index node::restore(const std::string& path, const std::map<peer_id, std::string>& directories,
                         const std::string& cluster, const state_machine* program) try {
   return restore_node_backup(*real_file_system(), path, directories, cluster, program);
+} catch (...) {
+  rethrow_renamed();
+}
+
+log_index node::adopt_state(const node_config& config, state_machine& machine) try {
+  require(config.peers.size() == 1 && config.ticket.empty(),
+          "adopt_state makes a cluster of one; name only this node in peers, and give no ticket");
+  require_sound(with_working_limits(config));
+  return found_on_state(*real_file_system(), config, machine);
 } catch (...) {
   rethrow_renamed();
 }

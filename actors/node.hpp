@@ -25,6 +25,7 @@ struct level_parts {
   bool are_commands_resent = false; ///< See `peer_core_parts`.
   bool keeps_elapsed_time = false;  ///< Likewise.
   bool is_named_alone = false;      ///< Likewise.
+  std::function<void(log_index)> before_state_moves = {}; ///< See `checkpoints::move_listener`.
 };
 
 /// `make`, for those who want to see all of the peer's actors. Throws as `make` does. With `known`, the newest

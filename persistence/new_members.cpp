@@ -2,6 +2,7 @@
 
 #include "persistence/first_start.hpp"
 #include "persistence/log_storage.hpp"
+#include "persistence/recovered_mark.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -40,7 +41,7 @@ void write_first_snapshot(file_system& files, const std::string& directory, cons
 } // namespace
 
 std::vector<std::string> draft_parts(const std::string& directory) {
-  std::vector parts{draft_in(directory), directory + "/log", restored_mark(directory)};
+  std::vector parts{draft_in(directory), directory + "/log", restored_mark(directory), recovered_mark(directory)};
   for (const auto* name : program_records)
     parts.push_back(directory + name);
   return parts;
@@ -115,7 +116,7 @@ std::optional<std::string> why_not_new(file_system& files, const std::string& di
 void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
                        const snapshot_mark& mark, feature_level level,
                        const std::function<std::unique_ptr<chunk_source>()>& content,
-                       const std::optional<entry_batch>& id_floor) {
+                       const std::optional<entry_batch>& id_floor, state_source source) {
   using namespace drafting;
   const auto disks = draw_disks(members);
   std::map<peer_id, std::string> begun;
@@ -128,7 +129,10 @@ void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>&
       if (id_floor)
         draft.remember_id_floor();
       write_first_snapshot(files, directory, draft.identity(), mark, *content(), id_floor);
-      replace_durably(files, restored_mark(directory), "no node has started here yet\n");
+      if (source == state_source::own_files)
+        write_recovered_mark(files, directory, mark.at);
+      else
+        replace_durably(files, restored_mark(directory), "no node has started here yet\n");
       remember_founding(draft, disks);
       for (const auto& part : draft_parts(directory))
         give_to_owner_of(directory, part);

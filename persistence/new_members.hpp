@@ -9,6 +9,7 @@
 #include "troupe/storage.hpp"
 
 #include <array>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -21,13 +22,19 @@ namespace troupe {
 /// Why `directory` cannot become a new member's; nothing if it can: it is empty, or not there yet.
 [[nodiscard]] std::optional<std::string> why_not_new(file_system& files, const std::string& directory);
 
+/// Where the state of a new cluster is.
+enum class state_source : std::uint8_t {
+  snapshot,  ///< Each directory is marked for `check_first_start`.
+  own_files, ///< The snapshot omits the state. Each directory gets a `recovered_mark`.
+};
+
 /// Founds a cluster whose state is a snapshot. `members` has the directory of each, and `content` is called for each.
-/// No node starts on any directory until the data of all are durable. Each is marked for `check_first_start`.
+/// No node starts on any directory until the data of all are durable.
 /// `id_floor` is the `id_floor_entry` that follows the snapshot, if the program may emit effects.
 void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
                        const snapshot_mark& mark, feature_level level,
                        const std::function<std::unique_ptr<chunk_source>()>& content,
-                       const std::optional<entry_batch>& id_floor = {});
+                       const std::optional<entry_batch>& id_floor = {}, state_source source = state_source::snapshot);
 
 /// The steps that `found_on_snapshot` shares with a recovery.
 namespace drafting {

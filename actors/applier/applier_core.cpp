@@ -558,6 +558,8 @@ void applier_core::advance(const load_snapshot& request) {
   speculative_.reset();
   if (on_disk_ && request.what.at.index <= resumed())
     return finish_front();
+  if (on_disk_) // A load may replace the files, and their checkpoint.
+    on_disk_->announce_move(request.what.at.index);
   if (!built_.state) {
     if (skip_to_newest_snapshot())
       return;

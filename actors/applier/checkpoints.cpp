@@ -51,6 +51,11 @@ std::optional<checkpoints> checkpoints::resume(state_machine& machine, versioned
   return made;
 }
 
+void checkpoints::announce_move(log_index next) const {
+  if (before_move_)
+    before_move_(next);
+}
+
 // A large agenda makes checkpoints rarer, so that they cost no more than the entries between them.
 bool checkpoints::note_applied(std::size_t bytes) {
   constexpr std::size_t small_checkpoint_bytes = 4096;
@@ -72,6 +77,7 @@ void checkpoints::store(state_machine& machine, const applier_state& present, bo
   if (const auto* its_agenda = machine.effects_and_timers())
     made.node_state += its_agenda->encode();
   out.put(crc32c(made.node_state));
+  announce_move(made.index);
   machine.store_checkpoint(made, must_sync);
   stored_bytes_ = made.node_state.size();
   applied_bytes_ = 0;

@@ -7,6 +7,9 @@
 #include "messages/program_version.hpp"
 #include "troupe/state_machine.hpp"
 
+#include <functional>
+#include <utility>
+
 namespace troupe {
 
 /// What an applier has besides the state, after the entry `at`.
@@ -27,12 +30,19 @@ public:
   /// Returns what the state machine had stored at the start.
   [[nodiscard]] const applier_state& start() const { return start_; }
 
+  /// Is called with a committed index, before the state machine's files may move to it. It may be empty.
+  using move_listener = std::function<void(log_index)>;
+  void set_move_listener(move_listener listener) { before_move_ = std::move(listener); }
+  /// Calls that listener. `store` does so itself.
+  void announce_move(log_index next) const;
+
   /// Notes applied entries of that size. Returns whether a checkpoint is due.
   [[nodiscard]] bool note_applied(std::size_t bytes);
   void store(state_machine& machine, const applier_state& present, bool must_sync);
 
 private:
   applier_state start_;
+  move_listener before_move_;
   std::size_t stored_bytes_ = 0;  ///< The size of the last checkpoint.
   std::size_t applied_bytes_ = 0; ///< The entries applied since that checkpoint.
 };

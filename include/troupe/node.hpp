@@ -208,6 +208,13 @@ public:
   static log_index restore(const std::string& path, const std::map<peer_id, std::string>& directories,
                            const std::string& cluster = "troupe", const state_machine* program = nullptr);
 
+  /// Writes the data directory of a new cluster of one for the state on disk that `machine` has, and returns its index.
+  /// It is the last resort if that state's log is lost. Start a node with the same `config`, and take a `backup`.
+  /// `config.peers` names only this node, and the directory must be empty or missing. No node may be using `machine`.
+  /// Timers, effects, level and version stay. Effect ids go on above `agenda::id_floor`. See docs/develop/operate.md.
+  /// Throws `std::invalid_argument` for a bad `config`, and `std::runtime_error` for an unusable state or directory.
+  static log_index adopt_state(const node_config& config, state_machine& machine);
+
   /// Where peers are accepted, with the port that was bound.
   [[nodiscard]] std::string listening_at() const;
 

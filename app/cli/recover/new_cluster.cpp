@@ -5,6 +5,7 @@
 #include "messages/founding.hpp"
 #include "persistence/given_up.hpp"
 #include "persistence/new_members.hpp"
+#include "persistence/recovered_mark.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -52,6 +53,7 @@ void write_draft(file_system& files, const std::string& directory, const new_clu
   before_given_up source{files};
   copy_data(source, what.best, files, directory, draft.identity(), what.id_floor_at);
   copy_program_records(files, what.best.directory, directory);
+  write_recovered_mark(files, directory, what.best.last.value_or(log_position{}));
   if (what.id_floor_at)
     draft.remember_id_floor();
   draft.remember_promise(what.best.promised_level); // Older releases could not read these data.
