@@ -16,7 +16,7 @@ endif()
 foreach(name packaging modes full)
   troupe_suite_needs(${name} troupe)
 endforeach()
-troupe_suite_needs(migration troupe disk_shim lock_server lock_server_1 lock_client kv_server kv_client raft_peer
+troupe_suite_needs(migration troupe disk_shim sql_node lock_server lock_server_1 lock_client kv_server kv_client raft_peer
                    replicated_counter)
 troupe_suite_needs(http troupe disk_shim)
 troupe_suite_needs(browser troupe disk_shim)

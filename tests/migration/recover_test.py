@@ -1,4 +1,6 @@
-"""`troupe recover --to` for each kind of program: who gets an id floor, and who keeps the way back."""
+"""`troupe recover --to` for each kind of program: who gets an id floor, and who keeps the way back.
+Also rescues a database that is ahead of the recovered log."""
+import shutil
 import time
 import unittest
 
@@ -69,6 +71,37 @@ class RecoveredIds(Case):
         node.kill()
         self.assertFalse(recover(self, f"data-{node.port}", "without-snapshot"))
         self.assertFalse(recover(self, unpack(self, "refusing") / "1", "with-snapshot"))
+
+
+class RecoveredStates(Case):
+    def start_sql(self, directories):
+        addresses = [f"127.0.0.1:{free_port()}" for _ in directories]
+        return [start_client(self, PROGRAMS / "sql_node", str(number), self.folder / each, *addresses)
+                for number, each in enumerate(directories, 1)]
+
+    def run_sql(self, directories, line):
+        nodes = self.start_sql(directories)
+        reply = nodes[0](line)
+        for each in nodes:
+            each.process.stdin.close()
+            self.assertEqual(each.process.wait(), 0)
+        return reply
+
+    def sql_node(self, *arguments):
+        return Process(self, [PROGRAMS / "sql_node", *arguments])
+
+    def test_a_database_that_is_ahead_of_the_log_is_refused_and_rescued(self):
+        self.assertEqual(self.run_sql(["old"], "create table t(n); insert into t values(1)"), "ok")
+        shutil.copytree(self.folder / "old/raft", self.folder / "left")
+        self.assertEqual(self.run_sql(["old"], "insert into t values(2)"), "ok")
+        shutil.copytree(self.folder / "old", self.folder / "new", ignore=shutil.ignore_patterns("raft"))
+        self.assertTrue(recover(self, "left", "new/raft"))
+        self.sql_node(1, "new", f"127.0.0.1:{free_port()}").require_end(1, "is ahead", "node::adopt_state")
+        shutil.copytree(self.folder / "old", self.folder / "copy")
+        self.sql_node("rescue", "copy", "backup").require_end(0, "backup at entry")
+        self.sql_node("restore", "backup", *"abc").require_end(0, "restored up to entry")
+        self.assertEqual(self.run_sql("abc", "insert into t values(3)"), "ok")
+        self.assertEqual(self.run_sql("abc", "select n from t"), "ok 1 2 3")
 
 
 if __name__ == "__main__":
