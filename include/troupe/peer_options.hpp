@@ -113,7 +113,7 @@ struct snapshot_policy {
   /// but in any case when it has this many.
   std::size_t most_log_bytes = std::size_t{4} << 30;
   /// Entries kept although a snapshot covers them, so that a slightly slow follower needs no snapshot.
-  /// None are kept if the entries between the last two snapshots have `log_bytes` or more. That holds for a service, too.
+  /// None are kept if the entries between the last two snapshots have `log_bytes` or more, also for a service.
   /// Unset: 10,000, or 0 for a service whose policy is untouched.
   std::optional<std::uint64_t> trailing_entries = {};
   /// Snapshots kept: the log is dropped only up to the oldest of them, and only when that one has been read back clean.
