@@ -104,11 +104,20 @@ bool node_session::are_copies_back() {
 }
 
 // Nothing overtakes a plain batch that may yet be sent back.
-// A numbered batch that was given up leaves a gap. Only an `ack` passes it, so the batches before it must end first.
+// A numbered batch that was given up leaves a gap. Only an `ack` passes it, so the batches before it must have run.
 bool node_session::may_send(const position& batch) const {
   if (plain_forwards_ > 0)
     return forwarded_to_ == leader_ && phase_ == session_start::phase::unnumbered;
-  return batch == open_.begin() || is_plain(*std::prev(batch)) || std::prev(batch)->end() == batch->first;
+  if (batch == open_.begin())
+    return true;
+  const auto& before = *std::prev(batch);
+  return is_plain(before) || before.end() == batch->first || before.end() <= run_end_;
+}
+
+// A batch may have run and still be open: a snapshot has replaced its answers. It must not hold up the others.
+std::uint64_t node_session::ack_for(const open_batch& batch) const {
+  const auto unproven = std::ranges::upper_bound(open_, run_end_, {}, &open_batch::end);
+  return unproven == open_.end() ? batch.next() : std::min(batch.next(), std::max(unproven->next(), numbered_from_));
 }
 
 // Other clients are refused at `submit` instead. A leader's own port leaves half of the leader's room to the others.
@@ -124,7 +133,7 @@ entry_block node_session::make_copy(open_batch& batch) {
     return {batch.who.count, batch.commands};
   numbered_from_ = std::min(numbered_from_, batch.first);
   const auto rest = without_first(batch.commands, batch.who.offset - batch.omitted);
-  const session_header header{id_, batch.next(), batch.who.count - batch.who.offset, awaited().first,
+  const session_header header{id_, batch.next(), batch.who.count - batch.who.offset, ack_for(batch),
                               batch.copies.may_have_run()};
   auto block = with_header(header, rest.view());
   open_bytes_ -= batch.commands.size() - rest.size();
@@ -271,6 +280,8 @@ void node_session::handle(session_answers part) {
     note_taken(batch->first);
     batch = find(part.first);
   }
+  if (!is_plain(*batch))
+    run_end_ = std::max(run_end_, end);
   if (part.first < batch->next())
     part.answers = without_first_answers(part.answers, batch->next() - part.first);
   peer_.emit(client_reply{batch->who, std::move(part.answers)});

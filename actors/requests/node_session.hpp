@@ -74,6 +74,7 @@ private:
   [[nodiscard]] bool are_copies_back();
   [[nodiscard]] bool may_send(const position& batch) const;
   [[nodiscard]] bool has_room(const open_batch& batch) const;
+  [[nodiscard]] std::uint64_t ack_for(const open_batch& batch) const;
   [[nodiscard]] entry_block make_copy(open_batch& batch);
   [[nodiscard]] std::optional<refusal> send_copy(open_batch& batch);
   void set_sent(open_batch& batch, bool is_sent);
@@ -97,6 +98,7 @@ private:
   std::uint64_t forward_base_; ///< A copy's `forward::number` is this plus the number of its first command.
   std::uint64_t next_number_ = 1;
   std::uint64_t numbered_from_ = UINT64_MAX; ///< The batches before this number are plain.
+  std::uint64_t run_end_ = 0;                ///< Commands run in order. So the open ones before this number have run.
   std::deque<open_batch> open_;              ///< In the order of their numbers.
   std::size_t open_bytes_ = 0;
   std::size_t port_batches_ = 0;

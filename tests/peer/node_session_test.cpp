@@ -216,6 +216,21 @@ TEST_CASE("A refused batch ends at once, and later ones go again when all copies
   CHECK(node.received() == lines{"1@0 A"});
 }
 
+TEST_CASE(
+    "A batch whose answers are lost holds up no command behind a gap, once a later answer shows that it has run") {
+  numbering_node node;
+  for (const auto* letters : {"a", "b", "c"})
+    node.submit(letters);
+  CHECK(node.sent().size() == 3);
+  node.refuse(2, refusal::busy);
+  node.submit("d");
+  CHECK(node.sent().empty());
+  node.answer(1, "B");
+  CHECK(node.sent() == lines{"to 2: 4 ack 4 d"});
+  node.wait(1200ms);
+  CHECK(node.sent() == lines{"to 2: 1 ack 1 a", "to 2: 4 ack 4 d"});
+}
+
 TEST_CASE("I13: a refused retry does not hide that the first try may have run") {
   numbering_node node;
   node.submit("a");
