@@ -149,7 +149,8 @@ TEST_CASE_FIXTURE(scheduled_leader, "The next snapshot waits until the last comp
 
 TEST_CASE_FIXTURE(scheduled_leader, "Small snapshots compact the log while a copy of a state on disk does not fit") {
   context.copies.is_state_on_disk = true;
-  context.copies.waiting[peer_id{2}] = {.follower = peer_id{2}, .term = leader.state().term(), .incarnation = 1};
+  context.copies.waiting[peer_id{2}] = {
+      .follower = peer_id{2}, .term = leader.state().term(), .incarnation = 1, .from = {}};
   const auto write = [&](std::uint64_t index, bool is_copy) {
     CHECK(std::get<take_state_view>(only<applier_request>()).omits_state != is_copy);
     schedule.handle(
