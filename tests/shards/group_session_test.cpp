@@ -73,8 +73,8 @@ TEST_CASE("A program's queries go again in smaller batches if answers have fille
     one.from = origin::caller;
     refusals = 0;
   }
-  REQUIRE(one.trickle(7) == 7);
-  one.session.go_back();
+  for (int i = 0; i < 7; ++i)
+    one.session.add({one.from, operation::query, {}, {}, {}, 0, {}, {}});
   REQUIRE(one.session.next_batch(8, {}));
   answer_list answers;
   answers.add(std::string(4000, static_cast<char>(verdict::executed)));
