@@ -40,7 +40,9 @@ void require_margin(std::uint64_t free_bytes, std::uint64_t written_bytes, std::
   const auto margin = std::min(copy_bytes, std::clamp(copy_bytes / 8, 16 * mebibyte, 1024 * mebibyte));
   if (free_bytes != 0 && free_bytes < more_bytes + margin)
     throw out_of_space{"the copy of the state is abandoned after " + text(written_bytes) + " bytes, to leave the last "
-                       + text(free_bytes) + " to the state machine. Make room for the whole copy, and an eighth more"};
+                       + text(free_bytes)
+                       + " to the state machine. Make room for the whole copy, and an eighth or 16 MiB more. A "
+                         "receiver also needs room for the state that it loads"};
 }
 
 std::string_view name_of(disk_fault fault) {

@@ -27,12 +27,10 @@ public:
 
   [[nodiscard]] const snapshot_written& report() const { return report_; }
 
-  struct remains {
-    snapshot_written report;
-    std::unique_ptr<snapshot_sink> sink; ///< It is to be finished. Null after a failure, which `report` names.
-    std::shared_ptr<const void> view;    ///< Its destructor is the state machine's code.
-  };
-  [[nodiscard]] remains end() && { return {std::move(report_), std::move(sink_), std::move(view_)}; }
+  /// These follow the last `append`. The view's destructor is the state machine's code.
+  [[nodiscard]] std::shared_ptr<const void> take_view() { return std::move(view_); }
+  /// Returns the sink, which is to be finished. Null after a failure, which `report` names.
+  [[nodiscard]] std::unique_ptr<snapshot_sink> take_sink() { return std::move(sink_); }
 
 private:
   struct open_view {

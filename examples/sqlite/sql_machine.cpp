@@ -1,5 +1,8 @@
 #include "sql_machine.hpp"
 
+#include <troupe/storage.hpp>
+
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <limits>
@@ -67,17 +70,32 @@ void refuse_nondeterminism(database& db) {
   sqlite3_drop_modules(db.handle(), nullptr);
 }
 
-/// A second connection whose read transaction keeps the state. The disk worker copies it while commands go on.
+/// Commands need room beside a copy. After `out_of_space` the node serves on, and tries the copy again later.
+void require_room(const std::string& beside, std::uint64_t bytes) {
+  const auto wanted = bytes + std::min<std::uint64_t>(bytes, 16 << 20);
+  if (std::filesystem::space(beside).available < wanted)
+    throw troupe::out_of_space{"a copy of the database needs " + std::to_string(wanted) + " free bytes beside "
+                               + beside};
+}
+
+/// A second connection whose read transaction keeps the state. Another thread copies it while commands go on.
 class database_view final : public troupe::state_view {
 public:
-  explicit database_view(const std::string& path) : source_{path}, copy_path_{path + ".outgoing"} {
+  explicit database_view(const std::string& path) : source_{path}, path_{path} {
     source_->run("BEGIN; SELECT count(*) FROM troupe_checkpoint");
   }
 
   std::string next_chunk() override {
     if (source_) {
       std::filesystem::remove(copy_path_);
-      database{copy_path_}.copy_from(*source_);
+      const auto size = source_->run("SELECT page_count * page_size FROM pragma_page_count, pragma_page_size");
+      require_room(path_, std::stoull(size[0][0]));
+      try {
+        database{copy_path_}.copy_from(*source_);
+      } catch (const std::runtime_error&) {
+        std::filesystem::remove(copy_path_);
+        throw;
+      }
       source_.reset();
       copy_.open(copy_path_, std::ios::binary);
       std::filesystem::remove(copy_path_);
@@ -91,7 +109,8 @@ public:
 
 private:
   std::optional<database> source_;
-  std::string copy_path_;
+  std::string path_;
+  std::string copy_path_ = path_ + ".outgoing";
   std::ifstream copy_;
 };
 
@@ -162,6 +181,7 @@ class sql_machine::received_file final : public troupe::built_state {
 public:
   received_file(sql_machine& machine, troupe::chunk_source& chunks) : machine_{machine} {
     std::ofstream file{path_, std::ios::binary};
+    require_room(machine_.path_, 2 * chunks.expected_bytes); // `take_place` copies this file into the WAL.
     for (auto chunk = chunks.next_chunk(); !chunk.empty(); chunk = chunks.next_chunk())
       file << chunk;
     if (!file.flush())

@@ -75,11 +75,15 @@ public:
     };
   }
   snapshot_read_plan plan_snapshot_read(group_id /*group*/, log_index /*index*/) override {
-    return [this] { return std::make_unique<reader>(*this); };
+    return [this] {
+      ++opened;
+      return std::make_unique<reader>(*this);
+    };
   }
 
   std::string content;
   std::uint64_t capacity = 0; ///< 0: unknown.
+  std::atomic<int> opened = 0;
   std::atomic<int> foreign_calls = 0;
 
 private:
@@ -241,6 +245,45 @@ TEST_CASE("A slow build holds up no old entries, and its chunks end by an except
     disk.close();
   }
   CHECK(has_thrown.get_future().get());
+}
+
+TEST_CASE("A view has ended before its snapshot is reported") {
+  std::atomic<bool> has_ended = false;
+  real_disk disk;
+  disk.write({view_of("state").release(), [&](const state_view* view) {
+                const std::unique_ptr<const state_view> owned{view};
+                std::this_thread::sleep_for(200ms);
+                has_ended = true;
+              }});
+  CHECK(disk.receive<snapshot_written>().trouble.empty());
+  CHECK(has_ended);
+}
+
+TEST_CASE("Builds that wait for their turn hold no snapshot open") {
+  std::promise<void> go_on;
+  real_disk disk;
+  disk.store_state("state");
+  for (int group = 0; group < 3; ++group)
+    disk.build([gate = group == 0 ? go_on.get_future().share() : std::shared_future<void>{}](chunk_source& chunks) {
+      if (gate.valid())
+        gate.wait_for(testing::longest_wait);
+      CHECK(read_all(chunks) == "state");
+    });
+  disk.read_old_entries();
+  CHECK(disk.store->opened == 1);
+  go_on.set_value();
+  for (int group = 0; group < 3; ++group)
+    CHECK(disk.receive<state_built>().state);
+}
+
+TEST_CASE("A build that lacks space is tried again") {
+  real_disk disk;
+  disk.store_state("state");
+  disk.build([tries = 0](chunk_source& /*chunks*/) mutable {
+    if (++tries == 1)
+      throw out_of_space{"no room for the state"};
+  });
+  CHECK(disk.receive<state_built>().state);
 }
 
 TEST_CASE("A view that throws is reported to its own peer, and the disk serves on") {

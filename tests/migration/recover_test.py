@@ -1,11 +1,13 @@
 """`troupe recover --to` for each kind of program: who gets an id floor, and who keeps the way back.
-Also rescues a database that is ahead of the recovered log."""
+Also rescues a database that is ahead of the recovered log, and copies one on a small volume."""
 import shutil
+import subprocess
 import time
 import unittest
+from pathlib import Path
 
 from replay_test import OF_0_7, unpack
-from servers import NEWEST_LEVEL, PROGRAMS, Case, Process, free_port
+from servers import NEWEST_LEVEL, PROGRAMS, Case, Process, free_port, wait_for
 from stored_clusters import start_client
 
 NOTE = "needs the library of release 0.9"
@@ -102,6 +104,39 @@ class RecoveredStates(Case):
         self.sql_node("restore", "backup", *"abc").require_end(0, "restored up to entry")
         self.assertEqual(self.run_sql("abc", "insert into t values(3)"), "ok")
         self.assertEqual(self.run_sql("abc", "select n from t"), "ok 1 2 3")
+
+    def test_a_database_without_room_for_its_copy_serves_on(self):
+        if subprocess.run(["unshare", "-rm", "mount", "-t", "tmpfs", "none", self.folder], check=False).returncode:
+            self.skipTest("needs a mount namespace")
+        addresses = [f"127.0.0.1:{free_port()}" for _ in range(3)]
+        log = self.folder / "sql.log"
+
+        def start(number):
+            directory = self.folder / str(number)
+            directory.mkdir(exist_ok=True)
+            mount = f"mount -t tmpfs -o size=96m none {directory} && " if number < 3 else ""
+            return start_client(self, "unshare", "-rm", "sh", "-c", f'{mount}exec "$@" 2>>{log}', "sh",
+                                PROGRAMS / "sql_node", str(number), directory, *addresses)
+
+        def write(line):
+            wait_for(lambda: nodes[0](line) == "ok", "a write")
+
+        nodes = [start(number) for number in (1, 2, 3)]
+        write("create table if not exists t(n)")
+        nodes[2].process.stdin.close()
+        self.assertEqual(nodes[2].process.wait(), 0)
+        for value in ["zeroblob(1000000)"] * 12 + ["1"] * 400:
+            write(f"insert into t values({value})")
+        fillers = [Path(f"/proc/{nodes[at].process.pid}/root{self.folder}/{at + 1}/filler") for at in (0, 1)]
+        for each in fillers:
+            each.write_bytes(bytes(shutil.disk_usage(each.parent).free - 8_000_000))
+        start(3)
+        wait_for(lambda: "a copy of the database needs" in log.read_text(), "the warning")
+        write("insert into t values(2)")
+        for each in fillers:
+            each.unlink()
+        wait_for(lambda: (self.folder / "3/data.sqlite").stat().st_size > 12_000_000, "the copy")
+        self.assertEqual([each.process.poll() for each in nodes[:2]], [None, None])
 
 
 if __name__ == "__main__":
