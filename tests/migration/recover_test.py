@@ -125,11 +125,13 @@ class RecoveredStates(Case):
         write("create table if not exists t(n)")
         nodes[2].process.stdin.close()
         self.assertEqual(nodes[2].process.wait(), 0)
-        for value in ["zeroblob(1000000)"] * 12 + ["1"] * 400:
-            write(f"insert into t values({value})")
+        for _ in range(12):
+            write("insert into t values(zeroblob(1000000))")
         fillers = [Path(f"/proc/{nodes[at].process.pid}/root{self.folder}/{at + 1}/filler") for at in (0, 1)]
         for each in fillers:
             each.write_bytes(bytes(shutil.disk_usage(each.parent).free - 8_000_000))
+        for _ in range(400):  # The log is compacted beyond what node 3 has.
+            write("insert into t values(1)")
         start(3)
         wait_for(lambda: "a copy of the database needs" in log.read_text(), "the warning")
         write("insert into t values(2)")
