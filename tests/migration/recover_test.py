@@ -114,7 +114,7 @@ class RecoveredStates(Case):
         def start(number):
             directory = self.folder / str(number)
             directory.mkdir(exist_ok=True)
-            mount = f"mount -t tmpfs -o size=96m none {directory} && " if number < 3 else ""
+            mount = f"mount -t tmpfs -o size=128m none {directory} && " if number < 3 else ""
             return start_client(self, "unshare", "-rm", "sh", "-c", f'{mount}exec "$@" 2>>{log}', "sh",
                                 PROGRAMS / "sql_node", str(number), directory, *addresses)
 
@@ -125,10 +125,10 @@ class RecoveredStates(Case):
         write("create table if not exists t(n)")
         nodes[2].process.stdin.close()
         self.assertEqual(nodes[2].process.wait(), 0)
-        for _ in range(12):
-            write("insert into t values(zeroblob(1000000))")
+        for _ in range(20):  # The leader keeps fewer bytes in memory for node 3.
+            write(f"insert into t values('{'x' * 1_000_000}')")
         fillers = [Path(f"/proc/{nodes[at].process.pid}/root{self.folder}/{at + 1}/filler") for at in (0, 1)]
-        for each in fillers:
+        for each in fillers:  # The copy needs 36 MB, and compaction frees 21 more.
             each.write_bytes(bytes(shutil.disk_usage(each.parent).free - 8_000_000))
         for _ in range(400):  # The log is compacted beyond what node 3 has.
             write("insert into t values(1)")
@@ -137,7 +137,7 @@ class RecoveredStates(Case):
         write("insert into t values(2)")
         for each in fillers:
             each.unlink()
-        wait_for(lambda: (self.folder / "3/data.sqlite").stat().st_size > 12_000_000, "the copy")
+        wait_for(lambda: (self.folder / "3/data.sqlite").stat().st_size > 20_000_000, "the copy")
         self.assertEqual([each.process.poll() for each in nodes[:2]], [None, None])
 
 
