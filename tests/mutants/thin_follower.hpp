@@ -50,6 +50,9 @@ inline void tell_thin_follower(stage_world& world, std::uint64_t seed) {
 inline run_result play_thin_follower(std::uint64_t seed) {
   auto knobs = plain_knobs(3);
   knobs.peers.snapshots = {.log_entries = 10, .ratio_percent = 0, .trailing_entries = 0, .kept = 1 + seed % 2};
+  auto& limits = knobs.peers.limits; // Otherwise the whole backlog would leave at once.
+  limits.request_bytes = limits.snapshot_piece_bytes = 8 << 10;
+  limits.in_flight_bytes = 32 << 10;
   return play(
       seed, {knobs, false, 0},
       [](const stage_knobs& drawn) {
