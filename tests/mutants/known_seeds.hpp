@@ -55,7 +55,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::U9, 3},   known_seed{mutant::U10, 4},      known_seed{mutant::U11, 6},
     known_seed{mutant::R4, 7},   known_seed{mutant::H8, 2},       known_seed{mutant::H20, 8},
     known_seed{mutant::U30, 6},  known_seed{mutant::U31, 6},      known_seed{mutant::U32, 11},
-    known_seed{mutant::U33, 11}, known_seed{mutant::P11, 138},    known_seed{mutant::U12, 6},
+    known_seed{mutant::U33, 11}, known_seed{mutant::P11, 54},     known_seed{mutant::U12, 6},
     known_seed{mutant::U15, 6},  known_seed{mutant::U16, 6},      known_seed{mutant::U17, 6},
     known_seed{mutant::U18, 37}, known_seed{mutant::U19, 37},     known_seed{mutant::U34, 2},
     known_seed{mutant::U35, 37}, known_seed{mutant::U36, 6},      known_seed{mutant::U39, 4},
