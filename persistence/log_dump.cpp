@@ -101,8 +101,8 @@ private:
     switch (header.type) {
     case record_type::entries:
     case record_type::copy:
-      out_ << (header.type == record_type::copy ? "copy" : "entries") << " term=" << header.term.value() << " first=" << header.first.value()
-           << " last=" << header.first.value() + header.count - 1;
+      out_ << (header.type == record_type::copy ? "copy" : "entries") << " term=" << header.term.value()
+           << " first=" << header.first.value() << " last=" << header.first.value() + header.count - 1;
       is_good = is_good && batch_of(header, shared_bytes{nullptr, payload});
       break;
     case record_type::truncation: out_ << "truncation first=" << header.first.value(); break;

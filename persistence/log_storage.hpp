@@ -3,7 +3,8 @@
 ///
 /// Start reading at record.hpp (the bytes), then segment.hpp (the files), recovery.hpp (what is believed after a
 /// crash), hint_file.hpp (what was durable), log_tail.hpp (where the log goes on), group_log.hpp (the index in memory),
-/// segment_supply.hpp (room, and the lack of it), copy_rules.hpp (how a shared log shrinks) and vote_file.hpp (terms and votes).
+/// segment_supply.hpp (room, and the lack of it), copy_rules.hpp (how a shared log shrinks) and vote_file.hpp
+/// (terms and votes).
 #pragma once
 
 #include "messages/sync_reporter.hpp"
@@ -122,7 +123,9 @@ public:
   [[nodiscard]] std::optional<std::string> find_missing_file() override;
 
   /// Measured whenever a segment is added.
-  [[nodiscard]] bool has_ample_space() const override { return options_.ample_bytes != 0 && free_bytes_ >= options_.ample_bytes; }
+  [[nodiscard]] bool has_ample_space() const override {
+    return options_.ample_bytes != 0 && free_bytes_ >= options_.ample_bytes;
+  }
   [[nodiscard]] std::uint64_t recent_free_bytes() const override { return free_bytes_; }
 
   /// Are writes held for lack of room? They are neither durable nor readable yet, and nothing more may be written.

@@ -4,7 +4,8 @@
 
 namespace troupe {
 
-std::optional<log_start> new_beginning(const group_log& left, const found_snapshots& found, term_number remembered, bool may_have_copies) {
+std::optional<log_start> new_beginning(const group_log& left, const found_snapshots& found, term_number remembered,
+                                       bool may_have_copies) {
   const bool needs_snapshot = !may_have_copies || left.start().before.index > log_index{};
   if (needs_snapshot && found.whole.empty() && found.damaged.empty())
     return std::nullopt;

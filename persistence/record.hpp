@@ -22,8 +22,8 @@
 /// Then the payload (of entries: see troupe/entry.hpp; of a start: u64, the index of the oldest snapshot that is
 /// needed; of a truncation: none), then 4 to 11 bytes of 5a up to a multiple of 8: the trailer.
 ///
-/// A copy is laid out like entries. It repeats entries that its group's log has at that point, so that their old segment
-/// can go (copy_rules.hpp). Only a log with several groups has copies. Releases up to 0.8 refuse the type.
+/// A copy is laid out like entries. It repeats entries that its group's log has at that point, so that their old
+/// segment can go (copy_rules.hpp). Only a log with several groups has copies. Releases up to 0.8 refuse the type.
 ///
 /// Why each part: the header checksum covers length and type, so nothing is allocated or skipped because of a damaged
 /// length. The chain and the lsn refuse records that were dropped, doubled or moved. The salt refuses records that an

@@ -139,7 +139,8 @@ void heal_unattended(std::uint64_t seed, stage_knobs& knobs) {
 void place_member_far_away(std::uint64_t seed, stage_knobs& knobs) {
   dice chance{seed ^ 0x666172ull};
   const auto& policy = knobs.peers.snapshots;
-  knobs.has_far_member = !knobs.shards && policy.log_entries + policy.trailing_entries.value_or(default_trailing_entries) <= 250 && chance.chance(50);
+  knobs.has_far_member = !knobs.shards
+      && policy.log_entries + policy.trailing_entries.value_or(default_trailing_entries) <= 250 && chance.chance(50);
 }
 
 /// Rolled apart, too. With small limits, slow syncs or a thin link would only be overloaded.

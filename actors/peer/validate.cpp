@@ -91,7 +91,8 @@ std::string validate(const peer_options& given) {
         {limits.snapshot_piece_bytes, "limits.snapshot_piece_bytes", "no snapshot could ever be sent"},
         {options.effect_bytes, "effect_bytes", no_service},
         {options.evaluation_piece_bytes, "evaluation_piece_bytes", "no long result could ever be sent"},
-        {options.snapshots.kept.value_or(default_snapshots_kept), "snapshots.kept", "nothing would stand for what the log forgets"}})
+        {options.snapshots.kept.value_or(default_snapshots_kept), "snapshots.kept",
+         "nothing would stand for what the log forgets"}})
     if (count == 0)
       return std::string{name} + " must be at least 1: " + otherwise;
   return {};

@@ -140,8 +140,8 @@ std::string to_string(const stage_knobs& knobs) {
       + std::to_string(limits.request_bytes) + " bytes " + std::to_string(limits.request_entries)
       + " entries, in flight " + std::to_string(limits.in_flight_bytes) + " bytes, snapshot every "
       + std::to_string(knobs.peers.snapshots.log_entries) + " entries keeping "
-      + std::to_string(knobs.peers.snapshots.trailing_entries.value_or(default_trailing_entries)) + ", " + std::to_string(knobs.clients) + " clients"
-      + (knobs.is_served ? " through gates, " : ", ")
+      + std::to_string(knobs.peers.snapshots.trailing_entries.value_or(default_trailing_entries)) + ", "
+      + std::to_string(knobs.clients) + " clients" + (knobs.is_served ? " through gates, " : ", ")
       + std::to_string(static_cast<int>(knobs.operations_per_second)) + " operations/s, up to "
       + std::to_string(knobs.most_in_a_batch) + " together, of " + std::to_string(knobs.value_bytes) + " bytes to "
       + std::to_string(knobs.keys) + " keys, " + std::to_string(knobs.read_percent) + " % reads";

@@ -519,7 +519,8 @@ void add_storage(std::vector<setting>& table) {
   table.push_back(a_count(named("trailing-entries", section,
                                 "How many entries stay in the log though a snapshot covers them. Raise it if "
                                 "followers need snapshots after short pauses."),
-                          default_trailing_entries, 0, 1'000'000'000'000, [](program_options& options) -> std::uint64_t& {
+                          default_trailing_entries, 0, 1'000'000'000'000,
+                          [](program_options& options) -> std::uint64_t& {
                             return node_of(options).peer.snapshots.trailing_entries.emplace();
                           }));
   table.push_back(a_count(named("snapshots-kept", section,
