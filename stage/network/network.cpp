@@ -115,7 +115,7 @@ void stage_network::send_request(const peer_message& decoded, std::size_t bytes,
   const auto& target = at(to);
   if (lost || deaf_.contains(to) || !is_open({from, to}) || !target.present)
     return;
-  call open_call{at(from).now, target.now, reliable_, long_reordering_, false, {}, 0};
+  call open_call{at(from).now, target.now, reliable_, long_reordering_, false, {}, 0, 0};
   if (const auto* passed_on = std::get_if<forward>(&decoded))
     open_call.operations = passed_on->block.count;
   if (reliable_)
@@ -145,9 +145,14 @@ std::optional<stage_network::call> stage_network::answered_call(const peer_messa
   if (found == calls_.end() || found->first != key_of(reply))
     return std::nullopt;
   const auto open_call = found->second;
-  if (const auto* part = std::get_if<forward_reply>(&reply); part && part->refused == 0) {
-    found->second.operations -= std::min(found->second.operations, part->count);
-    if (found->second.operations > 0)
+  // The peer refuses the rest of a forward, and the applier answers its beginning. Either may come first.
+  if (const auto* part = std::get_if<forward_reply>(&reply)) {
+    auto& open = found->second;
+    if (part->refused == 0)
+      open.answered += part->count;
+    else
+      open.operations = std::min(open.operations, part->offset);
+    if (open.answered < open.operations)
       return open_call;
   }
   calls_.erase(found);

@@ -77,7 +77,8 @@ private:
     bool long_reordering = false;
     bool failed = false;
     instant delivered_at;
-    std::uint32_t operations = 0; ///< Of a forward: how many are not answered yet.
+    std::uint32_t operations = 0; ///< Of a forward: how many come before the first refused one.
+    std::uint32_t answered = 0;
   };
 
   void carry(const peer_message& decoded, std::size_t bytes) override;
