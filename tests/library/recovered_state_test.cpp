@@ -223,8 +223,12 @@ TEST_CASE("A state that is ahead of a recovered log is refused, and a lone node,
   next.write("b", 2);
   CHECK(next.read() == "a!!w!Wb");
   CHECK(next.read("effects") == effects);
-  for (const auto i : {2U, 1U, 0U})
-    CHECK(next.stop_up_to_date(i).text == "a!!w!Wb");
+  const auto goal = next.nodes[0].state().last; // Once two nodes have stopped, the third commits nothing more.
+  for (std::size_t i = 0; i < 3; ++i)
+    REQUIRE(eventually([&] { return next.nodes[i].state().applied >= goal; }));
+  next.stop_all();
+  for (const auto& each : next.disks)
+    CHECK(each.written.text == "a!!w!Wb");
 }
 
 TEST_CASE("A recovered cluster starts on states that are equal to its log, behind it or new") {
