@@ -12,6 +12,9 @@ class actor_hooks : public Base {
 public:
   using Base::Base;
 
+  /// CAF's log and metrics show this name, so a program can filter by "troupe.*".
+  [[nodiscard]] const char* name() const override { return "troupe.actor"; }
+
 protected:
   /// Ends the actor's own work, in the place of `on_exit`. Then come `before_down`, the messages to its monitors, and
   /// `after_down`.

@@ -116,6 +116,8 @@ caf::message element::copy_content_to_message() const {
 }
 
 std::string handler_name(const caf::uniform_type_info_map& types, const std::type_info& message) {
+  // Both literals must equal those of CAF's `typed_mpi_access` and `mpi_field_access`. CAF compares these texts when
+  // a client asks for a published actor, and that client may have built them with CAF's own code.
   auto name = types.portable_name(0, &message);
   if (name == types.default_type_name())
     name = std::string{"<invalid-type[typeid "} + message.name() + "]>";
