@@ -106,12 +106,13 @@ struct typed_hosts : nodes_of<replicated<tally>> {
     return what == operation::command ? request(at, put{std::move(text)}) : request(at, get{std::move(text)});
   }
   pending request(std::size_t at, auto message) {
-    return [this, later = test->request((*this)[at].actor(), caf::infinite, std::move(message))]() mutable {
+    auto sent = test->request((*this)[at].actor(), caf::infinite, std::move(message));
+    return [this, later = std::make_shared<decltype(sent)>(std::move(sent))] { // CAF 1.1 cannot copy it.
       outcome how;
-      later.receive([&](std::string& answer) { how.answer = std::move(answer); },
-                    [&](const caf::error& why) {
-                      how = {refusal_in(why).value_or(refusal::uncertain), compat::render(system, why)};
-                    });
+      later->receive([&](std::string& answer) { how.answer = std::move(answer); },
+                     [&](const caf::error& why) {
+                       how = {refusal_in(why).value_or(refusal::uncertain), compat::render(system, why)};
+                     });
       return how;
     };
   }
