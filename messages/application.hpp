@@ -56,6 +56,7 @@ struct applied {
   std::optional<session_answers> answers = {}; ///< The last ones of these entries, which need no message of their own.
   duration hashing_took{};                     ///< The part of `took` that `state_machine::state_hash` took.
   std::optional<std::int64_t> clock_offset = {}; ///< See `log_offsets::clock`.
+  bool awaits_up_to_date = false; ///< The applier needs `apply_entries::up_to_date`, even if no entries come.
 };
 
 /// The applier has finished some work. Entries that no `applied` reports yet show in its `finished_index`.
@@ -94,11 +95,13 @@ struct awaited_commands {
   std::uint64_t first = 0;
 };
 
-/// The next committed entries.
+/// The next committed entries. There are none only after `applied::awaits_up_to_date`.
 struct apply_entries {
   std::vector<entry_batch> batches;
   std::vector<awaiting> waiting; ///< In order of index.
   awaited_commands own = {};
+  /// An index that covered all commits at some moment since the start, and since the last `load_snapshot`; or 0.
+  log_index up_to_date = {};
 };
 
 /// Queries, to be answered once `at` is applied.

@@ -57,6 +57,9 @@ bool applier_core::has_waiting() const {
 }
 
 void applier_core::handle(apply_entries request) {
+  tags_.set_goal(request.up_to_date);
+  if (request.batches.empty())
+    return static_cast<void>(work_.emplace_back(goal_known{}));
   if (!has_waiting<entries>())
     command_calls_.note_arrival(now_);
   own_ = request.own;
@@ -134,6 +137,8 @@ void applier_core::advance(entries& batch) {
     speculative_.reset();
   if (applied_ < resumed())
     skip_resumed(batch);
+  if (!batch.is_done() && !check_tags(batch.next_index().before()))
+    return;
   pass_time(batch);
   if (!batch.is_done()) {
     const auto place = batch.take_place();
@@ -145,6 +150,27 @@ void applier_core::advance(entries& batch) {
   } else if (!service_ && !batch.is_done()) { // A state machine need not use `end_answer`.
     finished_->raise(batch.next_index().before());
   }
+}
+
+bool applier_core::check_tags(log_index applied) {
+  if (agenda_ == nullptr || applied < resumed())
+    return true;
+  auto found = tags_.step(*machine_, applied);
+  out_.unknown_effects.merge(found.of_effects);
+  if (found.of_timers.empty())
+    return true;
+  std::string names;
+  for (const auto& each : found.of_timers)
+    names += (names.empty() ? "\"" : ", \"") + each + '"';
+  fail("state machine: a pending timer or monitor has the tag " + names
+       + ", which this program does not know. It would stop every host with this program when it is due. Nothing is "
+         "lost. Run a program that lists the tag, until none of them is pending");
+  return false;
+}
+
+void applier_core::advance(goal_known) {
+  work_.pop_front();
+  check_tags(applied_);
 }
 
 // The checkpoint already includes these entries, with their changes to sessions, effects and timers.
@@ -351,6 +377,7 @@ void applier_core::finish_front() {
   if (on_disk_ && applied_ > resumed() && (batch == nullptr || on_disk_->note_applied(batch->bytes()))
       && pieces_.empty())
     store_checkpoint(false);
+  check_tags(applied_);
   auto report = report_applied(batch != nullptr ? batch->bytes() : 0);
   if (auto* answers = out_.to_peer.empty() ? nullptr : std::get_if<session_answers>(&out_.to_peer.back())) {
     report.answers = std::move(*answers);
@@ -372,6 +399,7 @@ void applier_core::finish_front() {
 applied applier_core::report_applied(std::size_t bytes) const {
   applied report{group_, applied_, bytes, hashes_.newest(), level_, machine_->time_offset(), report_agenda()};
   report.clock_offset = offsets_.clock;
+  report.awaits_up_to_date = tags_.awaits_goal();
   return report;
 }
 
@@ -522,6 +550,11 @@ void applier_core::drop_old_fork() {
 
 // -- snapshots -------------------------------------------------------------------------------------------------------
 
+void applier_core::handle(load_snapshot request) {
+  tags_.set_goal({});
+  work_.emplace_back(request);
+}
+
 // The work at the front may be half done, so it keeps its place.
 void applier_core::handle(take_state_view request) {
   if (!request.is_urgent || work_.empty())
@@ -584,6 +617,7 @@ void applier_core::advance(const load_snapshot& request) {
     state_bytes_ = request.what.size_bytes;
   pieces_ = {};
   hashes_.forget();
+  tags_.note_new_state();
   if (service_)
     return deliver(service_->take_snapshot(request.what.at));
   finish_front();

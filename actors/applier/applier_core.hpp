@@ -12,6 +12,7 @@
 #include "actors/applier/speculation_policy.hpp"
 #include "actors/applier/speculative_state.hpp"
 #include "actors/applier/state_hashes.hpp"
+#include "actors/applier/tag_check.hpp"
 #include "actors/applier/view_guard.hpp"
 #include "actors/applier/workload.hpp"
 #include "messages/application.hpp"
@@ -43,6 +44,7 @@ struct applier_output {
   std::string failure;                        ///< The log cannot be applied, and the node must end.
   std::optional<effect_news> effects;         ///< The reply to `ask_effects`.
   std::optional<std::string> thrown;          ///< A query has thrown this text.
+  std::set<std::string> unknown_effects;      ///< The tags of pending effects that the program does not know.
 };
 
 class applier_core {
@@ -93,8 +95,9 @@ public:
 private:
   using entries = entries_workload<awaiting>;
   using queries = query_workload<awaiting>;
+  struct goal_known {}; ///< Stands for an `apply_entries` without entries.
   using work = std::variant<entries, queries, load_snapshot, take_state_view, evaluation_workload, answer_queries,
-                            visit_machines, applier_probe>;
+                            visit_machines, applier_probe, goal_known>;
   /// Why the work stands still. No work runs during a wait, so one value suffices.
   enum class wait : std::uint8_t {
     nothing,
@@ -107,7 +110,7 @@ private:
 
   void handle(apply_entries request);
   void handle(answer_queries request);
-  void handle(load_snapshot request) { work_.emplace_back(request); }
+  void handle(load_snapshot request);
   void handle(take_state_view request);
   void handle(evaluate_entries request) { work_.emplace_back(evaluation_workload{std::move(request)}); }
   void handle(visit_machines request) { work_.emplace_back(std::move(request)); }
@@ -125,6 +128,8 @@ private:
 
   void advance(entries& batch);
   void apply_commands(entries& batch);
+  /// Returns false if the applier has failed.
+  bool check_tags(log_index applied);
   /// Returns the index up to which the state machine had applied the log before this start.
   [[nodiscard]] log_index resumed() const { return on_disk_ ? on_disk_->start().at.index : log_index{}; }
   void skip_resumed(entries& batch);
@@ -139,6 +144,7 @@ private:
   void advance(evaluation_workload& block);
   void advance(visit_machines& request);
   void advance(applier_probe);
+  void advance(goal_known);
   /// Returns whether work of one of these kinds waits.
   template <class... Kinds>
   [[nodiscard]] bool has_waiting() const;
@@ -193,6 +199,7 @@ private:
   bool was_applying_ = false;     ///< The last `work_on` has worked on entries.
   duration applying_{};           ///< Spent on entries since the last `applied`.
   state_hashes hashes_;
+  tag_check tags_;
   std::optional<duration> query_grace_;
   call_size command_calls_;
   call_size query_calls_;

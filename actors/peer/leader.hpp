@@ -64,6 +64,8 @@ public:
   [[nodiscard]] bool could_lead(peer_id id) const { return handover_.could_lead(id); }
   /// Returns when the leader last reached a quorum. Until it commits in its term, returns the time of its earlier role.
   [[nodiscard]] std::optional<instant> up_to_date_at(instant now) const;
+  /// Returns the last index before the leader's own term.
+  [[nodiscard]] log_index before_term() const { return before_term_; }
   /// Returns when a quorum last confirmed it, once it has committed in its term.
   [[nodiscard]] std::optional<instant> confirmed_at(instant now) const;
   [[nodiscard]] instant deadline() const { return looks_at_; }

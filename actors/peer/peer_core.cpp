@@ -78,6 +78,7 @@ peer_output peer_core::finish_step() {
   advance_evaluations();
   applier_watch_.admit_requests();
   feed_.note_reads();
+  feed_.report_up_to_date();
   if (raft_.is_leader() && raft_.leadership()->wants_flush() && !std::exchange(is_flush_due_, true))
     peer_.emit(raft_event::flush{});
   latencies_.note_log(raft_.is_leader(), state_.log.last_index(), state_.commit, peer_.now);

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <type_traits>
 
 namespace troupe::compat {
 
@@ -39,9 +40,15 @@ inline caf::actor_system_config& set_policy(caf::actor_system_config& config, co
 template <class Inspector, class Object, class... Fields>
 auto fields(Inspector& f, Object& object, Fields&... each);
 
+/// The body of an `auto inspect` that passes one value in the place of its object, such as the name of an enum.
+/// `get()` returns that value. `set(value)` returns whether it is valid. A replicated actor stores that value.
+template <class Inspector, class Get, class Set>
+auto converted(Inspector& f, Get get, Set set);
+
 /// Returns the values in CAF's binary format. Throws `std::runtime_error` if CAF cannot encode one.
-/// Both versions give the same bytes for numbers, strings, structs and containers of those.
-/// They differ for `std::vector<bool>` and variants.
+/// Both versions give the same bytes for integers, normal numbers, 0.0, strings, structs and containers of those.
+/// They differ for `std::vector<bool>` and variants. CAF 0.17 throws for an infinity, turns -0.0 into 0.0, and garbles
+/// a NaN. Both versions garble a subnormal number.
 template <class... Values>
 [[nodiscard]] std::string to_bytes(Values&... values);
 
@@ -64,6 +71,7 @@ template <class... Values>
 // CAF 1.1.0 defines CAF_VERSION as 0100, so that number tells only the older versions apart.
 #if defined(CAF_VERSION_MAJOR) && CAF_VERSION_MAJOR == 1 && CAF_VERSION_MINOR == 1
 #define TROUPE_CAF_1
+static_assert(!std::is_enum_v<caf::type_id_t>, "troupe: this CAF is newer than its number 1.1.0. Use CAF's tag 1.1.0");
 #include "troupe/detail/seam/caf_1.hpp"
 #elif !defined(CAF_VERSION_MAJOR) && CAF_VERSION / 100 == 17
 #include "troupe/detail/seam/caf_0_17.hpp"

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -178,6 +179,12 @@ struct state_size {
   friend bool operator==(const state_size&, const state_size&) = default;
 };
 
+/// See `state_machine::find_unknown_tags`.
+struct unknown_tags {
+  std::set<std::string> of_timers;
+  std::set<std::string> of_effects;
+};
+
 /// A deterministic state machine (paper §2). Called by one applier only, one call at a time, in log order: it needs no
 /// lock. The same commands must give the same state and the same answers everywhere: no clock, no randomness, no
 /// iteration order of hashes.
@@ -246,6 +253,10 @@ public:
 
   /// A state machine with effects or timers returns its `agenda` (agenda.hpp), always the same one. A fork has a copy.
   [[nodiscard]] virtual agenda* effects_and_timers() { return nullptr; }
+
+  /// Names the kinds of pending timers and effects that this program does not know. Called like `apply`, after a start
+  /// or a leader's snapshot. If it still names a timer once the node has caught up, the node stops. It logs an effect.
+  [[nodiscard]] virtual unknown_tags find_unknown_tags() const { return {}; }
 
   /// A state machine that keeps its state on disk returns the checkpoint of that state, or an empty one if it is new.
   /// The node asks only at its start, and applies only later entries. It calls `save` only for a follower or a backup.

@@ -50,7 +50,8 @@ struct state_chain {
                 "troupe: the conversion is missing. Add `static my_state convert(former_state old)` to the state");
   static_assert(logged_tags<State>::has_all(logged_tags<Former>{})
                     && effects_of<State>::type::has_all(typename effects_of<Former>::type{}),
-                "troupe: the state lacks a tag of its former struct. Commands, timers and effects outlast the switch");
+                "troupe: the state lacks a tag of its former struct. Commands, timers and effects outlast the switch. "
+                "To drop a tag, first empty the former struct; see docs/develop/versions.md");
 
   /// Calls `then` with the struct for that version.
   static auto visit(auto& self, program_version version, const auto& then) {

@@ -493,6 +493,7 @@ public:
     return made ? std::make_unique<numbered_fork>(std::move(made), ledger_) : nullptr;
   }
   agenda* effects_and_timers() override { return inner_->effects_and_timers(); }
+  [[nodiscard]] unknown_tags find_unknown_tags() const override { return inner_->find_unknown_tags(); }
   void switch_program_version(const command& at) override {
     inner_->switch_program_version(at);
     ledger_.changes_behind(position_, inner_->state_hash());

@@ -50,6 +50,7 @@ public:
   }
   std::unique_ptr<state_machine> fork() override { return inner_->fork(); }
   agenda* effects_and_timers() override { return inner_->effects_and_timers(); }
+  [[nodiscard]] unknown_tags find_unknown_tags() const override { return inner_->find_unknown_tags(); }
   [[nodiscard]] bool is_fork_outdated() const override {
     const auto* source = dynamic_cast<const fork_source*>(inner_.get());
     return source != nullptr && source->is_fork_outdated();

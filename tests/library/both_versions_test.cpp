@@ -1,8 +1,13 @@
 // What replicas store is equal on both versions of CAF. Each version compares it with the same constants.
+#include "tests/embedding/trio.hpp"
 #include "tests/support/caf_versions.hpp"
 #include "troupe/replicated.hpp"
 
 #include <unordered_map>
+
+#ifdef TROUPE_CAF_1
+#include <caf/telemetry/metric_registry.hpp>
+#endif
 
 namespace troupe::library::both_versions_test {
 enum class bank_error : std::uint8_t { overdrawn = 7 };
@@ -131,7 +136,7 @@ struct guarded {
       return x.low != 9;
     };
     return f.object(x).on_load(note_load).fields(f.field("low", x.low).invariant([](char low) { return low < 10; }),
-                                                 f.field("added", x.added).fallback('f'), f.field("kept", x.kept));
+                                                 f.field("added", x.added).fallback('\0'), f.field("kept", x.kept));
   }
   char low = 0;
   char added = 0;
@@ -139,7 +144,7 @@ struct guarded {
   bool is_loaded = false;
 };
 
-TEST_CASE("An invariant or a load callback refuses bytes, and an appended field ignores its fallback") {
+TEST_CASE("An invariant or a load callback refuses bytes, and an appended field keeps its initial value") {
   const auto whole = load_value<guarded>("\1ab");
   CHECK((whole.added == 'a' && whole.kept == 'b' && whole.is_loaded));
   const auto older = load_value<guarded>("\1", true);
@@ -231,6 +236,18 @@ TEST_CASE("CAF's own bytes of numbers, strings and maps are equal on both versio
   CHECK_FALSE(compat::from_bytes(bytes.substr(0, 7), counts, one));
 }
 
+TEST_CASE("An infinity is encoded by CAF 1.1, and refused with CAF 0.17, which would never return") {
+  std::vector numbers{1.5, -std::numeric_limits<double>::infinity()};
+  auto small = std::numeric_limits<float>::infinity();
+  if (is_caf_1) {
+    CHECK(compat::to_bytes(numbers, small).size() == 21);
+  } else {
+    CHECK_THROWS_WITH(static_cast<void>(compat::to_bytes(numbers)), doctest::Contains{"infinity"});
+    CHECK_THROWS_WITH(static_cast<void>(compat::to_bytes(small)), doctest::Contains{"infinity"});
+  }
+  CHECK(compat::to_bytes(numbers.front()) == "\x3f\xf8\0\0\0\0\0\0"s);
+}
+
 struct wrapper {
   friend bool inspect(auto& f, wrapper& x) { return f.value(x.number); }
   std::int16_t number = 0;
@@ -249,7 +266,7 @@ struct holder {
   Field field{};
 };
 
-TEST_CASE("With CAF 1.1, a replicated actor that stores a type of CAF's own does not start") {
+TEST_CASE("With CAF 1.1, a replicated actor that stores an enum of CAF's own does not start") {
   const auto check = []<class State>(State) {
     if (is_caf_1)
       CHECK_THROWS_WITH_AS(replicated_machine<State>{}, doctest::Contains{"cannot store caf::exit_reason"},
@@ -268,6 +285,25 @@ TEST_CASE("A replicated actor whose message is not registered does not start") {
   caf::actor_system_config config;
   caf::actor_system system{compat::set_policy(config, "sharing")};
   CHECK_THROWS_WITH((replicated<holder<int, forgotten>>{system, {}}), doctest::Contains{"forgotten is not registered"});
+}
+
+TEST_CASE("CAF's gauge of waiting messages falls again for Troupe's actors, which have names of their own") {
+  const embedding::scratch_directory disk;
+  embedding::quiet_config config;
+  caf::put(config.content, "caf.metrics-filters.actors.includes", std::vector{"troupe.*"s});
+  caf::actor_system system{config};
+  const auto waiting_at = [&](const char* name) {
+    return system.actor_metric_families().mailbox_size->get_or_add({{"name", name}})->value();
+  };
+  replicated<holder<int>> replica{system, embedding::config_of(0, embedding::free_addresses(1), disk)};
+  CHECK(std::string_view{caf::actor_cast<caf::local_actor*>(replica.actor())->name()} == "troupe.port");
+  CHECK(caf::actor_cast<caf::local_actor*>(replica.actor())->has_metrics_enabled());
+  for (int i = 0; i < 50; ++i)
+    REQUIRE(caf::make_function_view(replica.actor())(i) == 0);
+  for (const auto* name : {"troupe.port", "troupe.peer", "troupe.persister", "troupe.applier", "troupe.actor"})
+    CHECK(embedding::eventually([&] { return waiting_at(name) == 0; }));
+  replica.stop();
+  CHECK(embedding::eventually([&] { return waiting_at("troupe.peer") == 0; }));
 }
 
 struct batch_trait {

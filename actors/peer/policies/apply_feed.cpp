@@ -61,13 +61,33 @@ void apply_feed::apply(std::vector<entry_batch> batches) {
     std::ranges::move(forwarded, std::back_inserter(waiting));
     std::ranges::sort(waiting, {}, &awaiting::first);
   }
-  peer_.emit(apply_entries{std::move(batches), std::move(waiting), session_.awaited()});
+  peer_.emit(apply_entries{std::move(batches), std::move(waiting), session_.awaited(), up_to_date()});
+}
+
+// A leader has all committed entries from before its term (§5.4).
+log_index apply_feed::up_to_date() {
+  if (up_to_date_ > peer_.state.commit && !peer_.core.is_leader()) // Its successor may cut those entries.
+    up_to_date_ = {};
+  if (up_to_date_ == log_index{} && peer_.core.is_leader())
+    up_to_date_ = peer_.core.leadership()->before_term();
+  else if (up_to_date_ == log_index{} && peer_.state.up_to_date_at >= installed_at_)
+    up_to_date_ = peer_.state.commit;
+  return up_to_date_;
+}
+
+void apply_feed::report_up_to_date() {
+  if (!is_up_to_date_awaited_ || up_to_date() == log_index{})
+    return;
+  is_up_to_date_awaited_ = false;
+  peer_.emit(apply_entries{{}, {}, session_.awaited(), up_to_date_});
 }
 
 void apply_feed::install(const snapshot_mark& what) {
   TROUPE_ASSERT(fed_ <= what.at.index, "a state machine never goes back",
                 "a state at entry " + text(what.at.index) + " is to follow entry " + text(fed_));
   fed_ = installed_ = what.at.index;
+  installed_at_ = peer_.now;
+  up_to_date_ = {};
   backlog_.push_back({fed_});
   requests_.lose_to_snapshot(fed_);
   static_cast<void>(session_.take_up_to(fed_)); // They end when the snapshot is loaded.
@@ -76,6 +96,7 @@ void apply_feed::install(const snapshot_mark& what) {
 
 void apply_feed::handle(const applied& report) {
   applied_ = std::max(applied_, report.up_to);
+  is_up_to_date_awaited_ = report.awaits_up_to_date;
   for (; !backlog_.empty() && backlog_.front().last <= applied_; backlog_.pop_front())
     backlog_bytes_ -= backlog_.front().memory_bytes;
   requests_.note_applied(applied_, report.took);

@@ -17,6 +17,8 @@ public:
   void feed();
   /// Notes the reads that this step has sent to the applier of a service. Call it at the end of each step.
   void note_reads();
+  /// Sends `apply_entries::up_to_date` alone, if the applier awaits it. Call it at the end of each step.
+  void report_up_to_date();
   void install(const snapshot_mark& what);
   void handle(const applied& report);
   void handle(const fetch_entries& request);
@@ -38,6 +40,7 @@ private:
     std::size_t memory_bytes = 0;
   };
 
+  [[nodiscard]] log_index up_to_date();
   void apply(std::vector<entry_batch> batches);
   void answer(const fetch_entries& request, std::vector<entry_batch> batches);
 
@@ -48,6 +51,9 @@ private:
   log_index fed_;
   log_index applied_;
   log_index installed_; ///< Of the last snapshot that the applier has got.
+  instant installed_at_ = instant::min();
+  log_index up_to_date_;
+  bool is_up_to_date_awaited_ = false;
   std::deque<portion> backlog_;
   std::size_t backlog_bytes_ = 0;
   std::deque<log_index> read_indices_; ///< The indices that such reads wait for, in rising order.

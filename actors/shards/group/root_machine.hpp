@@ -39,6 +39,7 @@ public:
   }
   [[nodiscard]] state_size measure_state() const override { return program_->measure_state(); }
   [[nodiscard]] agenda* effects_and_timers() override { return program_->effects_and_timers(); }
+  [[nodiscard]] unknown_tags find_unknown_tags() const override { return program_->find_unknown_tags(); }
   void switch_program_version(const command& at) override { program_->switch_program_version(at); }
   [[nodiscard]] std::vector<std::uint64_t> saved_layout(program_version version) const override {
     return program_->saved_layout(version);

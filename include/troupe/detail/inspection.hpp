@@ -9,12 +9,12 @@
 ///     structs, tuples, arrays     the fields in order
 #pragma once
 
-#include "troupe/detail/object_form.hpp"
+#include "troupe/detail/inspect_overloads.hpp"
+#include "troupe/detail/range_access.hpp"
 
 #include <algorithm>
 #include <bit>
 #include <chrono>
-#include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -31,11 +31,6 @@
 #include <vector>
 
 namespace troupe::typed_parts {
-
-template <class T, template <class...> class Template>
-inline constexpr bool is_instance = false;
-template <template <class...> class Template, class... Ts>
-inline constexpr bool is_instance<Template<Ts...>, Template> = true;
 
 /// Whether `T` is a vector whose elements are saved as the bytes that they are.
 template <class T>
@@ -64,8 +59,8 @@ bool choose_alternative(T& x, std::size_t which, std::index_sequence<Is...>) {
   return ((which == Is && (x.template emplace<Is>(), true)) || ...);
 }
 
-/// Names the type that a load inserts into the container `T`.
-template <class T>
+/// Names the type that a load inserts into a container.
+template <class Container, class T = typename container_in<Container>::type>
 auto element_of() {
   if constexpr (requires { typename T::mapped_type; })
     return std::type_identity<std::pair<typename T::key_type, typename T::mapped_type>>{};
@@ -103,8 +98,9 @@ struct temporary_audit {
 /// Appends values to a string if `Saves`, and otherwise takes them from the front of a view.
 /// Throws `std::runtime_error` if bytes are missing, or if an `inspect` returns an error.
 /// A load that `Audits` needs a `temporary_audit`. It is a type of its own, so that other loads pay nothing for it.
-template <bool Saves, bool Audits = false>
-class inspector : public object_form<inspector<Saves, Audits>, Saves> {
+/// With `ByAccess`, it follows a range's specialization, as CAF would. Those bytes are never stored.
+template <bool Saves, bool Audits = false, bool ByAccess = false>
+class inspector : public object_form<inspector<Saves, Audits, ByAccess>, Saves> {
 public:
   using result_type = caf::error;
   static constexpr bool reads_state = Saves;
@@ -114,6 +110,10 @@ public:
   /// With `may_end_early`, the last fields of the outermost struct may be missing. They keep their values.
   inspector(std::string_view in, bool may_end_early, temporary_audit* notes = nullptr)
       : in_{in}, audit_{notes}, may_end_early_{may_end_early} {}
+  explicit inspector(invented_input& in) requires ByAccess : invented_{&in} {}
+
+  /// With `broken`, saves and loads note a broken invariant, and go on. Otherwise only a load checks, and throws.
+  inspector& note_invariants_in(broken_invariant* broken) { return broken_ = broken, *this; }
 
   template <class... Ts>
   caf::error operator()(Ts&&... fields) {
@@ -150,14 +150,13 @@ public:
       optional(x);
     } else if constexpr (is_instance<T, std::variant>) {
       variant(x);
-    } else if constexpr (std::ranges::sized_range<T> && requires { x.clear(); }) {
-      container(x);
+    } else if constexpr (is_range_with_access<T, inspector> && ByAccess) {
+      check(seam::apply_access(*this, x));
     } else if constexpr (std::ranges::sized_range<T>) {
-      static_assert(
-          std::is_array_v<T> || requires { std::tuple_size<T>::value; },
-          "troupe: a view cannot be replicated. Use a type that owns its elements");
-      for (auto& each : x)
-        value(each);
+      elements(x);
+      if constexpr (is_range_with_access<T, inspector>)
+        if (!Saves || broken_ != nullptr)
+          range_access<typed_parts::inspector>::follow<Saves>(x, broken_);
     } else if constexpr (is_instance<T, std::pair> || is_instance<T, std::tuple>) {
       std::apply([this](auto&... each) { (this->value(each), ...); }, x);
     } else {
@@ -168,8 +167,34 @@ public:
     return true;
   }
 
+  template <class T>
+  bool value(const T&& temporary) {
+    static_assert(Saves || std::ranges::sized_range<T>, "troupe: inspect loads a value into a temporary");
+    return value(const_cast<T&>(temporary));
+  }
+
+  /// Saves or loads the elements of a container or an array.
+  template <class T>
+  void elements(T& x) {
+    if constexpr (is_container<T>) {
+      container(x);
+    } else {
+      static_assert(is_array<T> || ByAccess, "troupe: a view cannot be replicated. Use a type that owns its elements");
+      if constexpr (std::is_same_v<T, std::string_view>)
+        size(x.size());
+      for (auto& each : x)
+        value(each);
+    }
+  }
+
+  bool begin_sequence(std::conditional_t<Saves, std::size_t, std::size_t&> count) {
+    count = is_missing(depth_ + 1) ? 0 : size(Saves ? count : 0);
+    return true;
+  }
+  static bool end_sequence() { return true; }
+
   [[nodiscard]] bool is_at_end() const { return in_.empty(); }
-  /// Returns whether it has loaded an infinity, a NaN or a subnormal number.
+  /// Returns whether it has loaded a number that CAF cannot send.
   [[nodiscard]] bool has_special_number() const { return has_special_number_; }
   /// Returns whether an `inspect` may have loaded into a temporary.
   [[nodiscard]] bool has_temporary() const { return has_temporary_; }
@@ -187,9 +212,10 @@ private:
 
   template <class T>
   static constexpr bool may_load_copy() {
-    return !Saves && requires(inspector & f, T & x) {
-      inspect(f, std::move(x));
-    };
+    if constexpr (Saves)
+      return false;
+    else
+      return !is_inspected_in_place<T, inspector>;
   }
 
   template <class T>
@@ -272,7 +298,7 @@ private:
     return rest.substr(0, rest.size() - in_.size());
   }
 
-  [[nodiscard]] bool is_missing() const { return !Saves && may_end_early_ && depth_ <= 1 && in_.empty(); }
+  [[nodiscard]] bool is_missing(unsigned depth) const { return !Saves && may_end_early_ && depth <= 1 && in_.empty(); }
 
   template <class T>
   void argument(T& x) {
@@ -282,17 +308,59 @@ private:
     else if constexpr (is_instance<plain, named_field>)
       named(x);
     else if constexpr (!is_no_field<plain>)
-      if (!is_missing())
+      if (!is_missing(depth_))
         value(x);
   }
 
-  void named(auto& x) {
-    if (is_missing())
-      return;
+  template <class Field>
+  void named(Field& x) {
+    if (is_missing(depth_))
+      return require_initial_fallback(x);
     value(x.value);
-    if constexpr (!Saves) {
-      call(x.holds, x.value);
+    if constexpr (Field::has_invariant)
+      if (broken_ != nullptr ? !*broken_ : !Saves)
+        check_invariant(x);
+    if constexpr (!Saves)
       call(x.set, std::move(x.value));
+  }
+
+  void check_invariant(auto& x) {
+    try {
+      call_invariant(x.holds, const_cast<std::remove_cvref_t<decltype(x.value)>&>(x.value));
+    } catch (...) {
+      if (broken_ == nullptr)
+        throw;
+      broken_->emplace(x.name);
+    }
+  }
+
+  /// CAF applies the invariant of an optional to its value, if there is one.
+  template <class T>
+  void call_invariant([[maybe_unused]] auto& holds, [[maybe_unused]] T& x) {
+    if constexpr (requires {
+                    requires is_instance<T, std::optional>;
+                    holds(*x);
+                  }) {
+      if (x)
+        call(holds, *x);
+    } else if constexpr (!Saves || requires { holds(x); }) {
+      call(holds, x);
+    }
+  }
+
+  /// An appended field keeps its initial value, because replicas without a snapshot have that, too.
+  template <class Field>
+  static void require_initial_fallback([[maybe_unused]] Field& x) {
+    using plain = std::remove_cvref_t<decltype(x.value)>;
+    if constexpr (!Saves && Field::has_fallback
+                  && requires(plain & to) { new plain{}, to = std::move(x.if_missing); }) {
+      if constexpr (Field::has_getter)
+        x.value = x.get();
+      const auto fallback = make_fresh<plain>();
+      *fallback = std::move(x.if_missing);
+      if (bytes_of(*fallback) != bytes_of(x.value))
+        throw std::runtime_error{"the appended field \"" + std::string{x.name}
+                                 + "\" has a fallback that is not its initial value; make both equal"};
     }
   }
 
@@ -315,7 +383,11 @@ private:
       throw std::runtime_error{"inspect has failed: " + to_string(failure)};
   }
 
+  [[nodiscard]] bool is_inventing() const { return ByAccess && invented_ != nullptr; }
+
   std::string_view take(std::size_t count) {
+    if (is_inventing())
+      return invented_->next_bytes(count);
     if (in_.size() < count)
       throw std::runtime_error{"bytes are missing"};
     const auto bytes = in_.substr(0, count);
@@ -338,7 +410,7 @@ private:
       number(bits);
       if constexpr (!Saves) {
         x = std::bit_cast<T>(bits);
-        has_special_number_ = has_special_number_ || (!std::isnormal(x) && std::fpclassify(x) != FP_ZERO);
+        has_special_number_ = has_special_number_ || !seam::can_send(x);
       }
     } else if constexpr (Saves) {
       char bytes[sizeof(T)];
@@ -363,6 +435,8 @@ private:
       out_->push_back(static_cast<char>(left));
       return count;
     } else {
+      if (is_inventing())
+        return invented_->next_size(depth_);
       count = 0;
       for (unsigned shift = 0; shift < 8 * sizeof count; shift += 7) {
         const auto byte = static_cast<unsigned char>(take(1).front());
@@ -394,7 +468,7 @@ private:
 
   template <class... Ts>
   void variant(std::variant<Ts...>& x) {
-    const auto which = size(x.index());
+    const auto which = is_inventing() ? 0 : size(x.index());
     if constexpr (!Saves)
       if (!choose_alternative(x, which, std::index_sequence_for<Ts...>{}))
         throw std::runtime_error{"a variant has an unknown alternative"};
@@ -414,13 +488,13 @@ private:
       x.clear();
       for (std::size_t i = 0; i < count; ++i)
         load_element(x);
-    } else if constexpr (requires { typename T::hasher; }) {
+    } else if constexpr (requires { typename container_in<T>::type::hasher; }) {
       // The order of a hash table depends on its history, and equal states must have equal bytes.
       std::string unsorted;
       std::vector<std::size_t> ends;
       ends.reserve(count);
       for (const auto& each : x) {
-        inspector{unsorted}.value(each);
+        inspector{unsorted}.note_invariants_in(broken_).value(each);
         ends.push_back(unsorted.size());
       }
       append_sorted(unsorted, ends, *out_);
@@ -450,16 +524,18 @@ private:
   std::string* out_ = nullptr;
   std::string_view in_;
   temporary_audit* audit_ = nullptr;
+  broken_invariant* broken_ = nullptr;
+  invented_input* invented_ = nullptr;
   bool may_end_early_ = false;
   bool has_temporary_ = false;
   bool has_special_number_ = false;
   unsigned depth_ = 0;
 };
 
-/// Appends the bytes of `x`.
+/// Appends the bytes of `x`. Here and below, `broken` is for `inspector::note_invariants_in`.
 template <class T>
-void save_value(const T& x, std::string& out) {
-  inspector<true>{out}.value(x);
+void save_value(const T& x, std::string& out, broken_invariant* broken = nullptr) {
+  inspector<true>{out}.note_invariants_in(broken).value(x);
 }
 
 /// An `inspect` has loaded a value into a temporary, and its object lacks that value. The text names the remedies.
@@ -471,9 +547,10 @@ public:
 /// Loads `bytes` into the fresh `x`. Throws `std::runtime_error` unless they are exactly one `T`.
 /// Returns whether a temporary may have taken a value.
 template <class T>
-[[nodiscard]] bool load_unchecked(T& x, std::string_view bytes, bool may_end_early = false) {
+[[nodiscard]] bool load_unchecked(T& x, std::string_view bytes, bool may_end_early = false,
+                                  broken_invariant* broken = nullptr) {
   inspector<false> in{bytes, may_end_early};
-  in.value(x);
+  in.note_invariants_in(broken).value(x);
   if (!in.is_at_end())
     throw std::runtime_error{"bytes are left over"};
   return in.has_temporary();
@@ -488,7 +565,8 @@ template <class T>
   if (std::string again; save_value(loaded, again), again.starts_with(bytes))
     return nullptr;
   temporary_audit audit;
-  inspector<false, true>{bytes, may_end_early, &audit}.value(*make_fresh<T>());
+  broken_invariant ignored;
+  inspector<false, true>{bytes, may_end_early, &audit}.note_invariants_in(&ignored).value(*make_fresh<T>());
   return audit.lossy_type;
 } catch (const std::runtime_error&) { // A save callback has refused, which shows no loss.
   return nullptr;
@@ -496,8 +574,8 @@ template <class T>
 
 /// As `load_unchecked`, and throws `lost_field` if a value is lost.
 template <class T>
-void load_into(T& x, std::string_view bytes, bool may_end_early = false) {
-  if (load_unchecked(x, bytes, may_end_early))
+void load_into(T& x, std::string_view bytes, bool may_end_early = false, broken_invariant* broken = nullptr) {
+  if (load_unchecked(x, bytes, may_end_early, broken))
     if (const auto* lossy = find_lossy_type(x, bytes, may_end_early))
       throw lost_field{*lossy};
 }

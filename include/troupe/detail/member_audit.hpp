@@ -150,7 +150,7 @@ private:
       x = T{std::chrono::duration<typename T::rep, typename T::period>(next_value())};
     } else if constexpr (is_instance<T, std::optional> || is_instance<T, std::variant>) {
       choose(x, static_cast<std::size_t>(next_value()));
-    } else if constexpr (std::ranges::sized_range<T> && requires { x.clear(); }) {
+    } else if constexpr (is_container<T>) {
       using element = typename decltype(element_of<T>())::type;
       if constexpr (std::is_move_assignable_v<element> && !is_large<element> && requires { element{}; })
         fill<element>(x);
@@ -216,7 +216,14 @@ public:
     return {};
   }
 
-  bool value(auto& x) { return static_cast<void>((*this)(x)), true; }
+  bool value(auto&& x) { return static_cast<void>((*this)(x)), true; }
+
+  bool begin_sequence(std::size_t& count) {
+    count = 0;
+    tally_.note_unclear();
+    return true;
+  }
+  static bool end_sequence() { return true; }
 
   /// `troupe::omit` calls it.
   template <class... Members>

@@ -12,7 +12,17 @@
 
 namespace troupe::typed_parts {
 
-[[noreturn]] void throw_unmovable(const std::type_info& outer, const std::type_info& part);
+/// Why a type that compiles cannot be stored. These occur only with CAF 1.1.
+enum class type_flaw : std::uint8_t {
+  enum_of_caf,        ///< Its numbers differ between the versions of CAF.
+  more_than_elements, ///< A container's elements do not restore all that its specialization passes.
+};
+
+[[noreturn]] void throw_unstorable(const std::type_info& outer, const std::type_info& part, type_flaw why);
+
+/// As a concept, it does not look for the `inspect` of a const object.
+template <class T>
+concept is_mutable_struct = !std::is_const_v<T> && !std::is_arithmetic_v<T> && has_inspect<T, inspector<true>>;
 
 /// Follows the cases of `inspector::value`. It sees no names, and one sort of container.
 /// To an `inspect`, it looks like loading empty values.
@@ -49,14 +59,15 @@ public:
     return self.has_unsafe_part_;
   }
 
-  /// Throws `std::invalid_argument` if `T` holds a type that another version of CAF would store differently.
+  /// Throws `std::invalid_argument` if `T` holds a type with a `type_flaw`.
   template <class T>
-  static void require_movable() {
+  static void require_storable() {
     if constexpr (!std::is_void_v<T>) {
       layout_inspector self;
+      self.seeks_flaws_ = true;
       self.describe<T>();
-      if (self.type_of_caf_ != nullptr)
-        throw_unmovable(typeid(T), *self.type_of_caf_);
+      if (self.flawed_type_ != nullptr)
+        throw_unstorable(typeid(T), *self.flawed_type_, self.flaw_);
     }
   }
 
@@ -66,9 +77,46 @@ public:
     return {};
   }
 
-  bool value(auto& x) { return argument(x), true; }
+  bool value(auto&& x) { return argument(x), true; }
+
+  /// A sequence by hand gets one element, and so the text of a container.
+  bool begin_sequence(std::size_t& count) {
+    count = 1;
+    sequences_.push_back(text_.size());
+    text_ += "*(";
+    return true;
+  }
+  bool end_sequence() {
+    text_ += is_flat_ ? ",)" : ")";
+    if (!sequences_.empty()) {
+      const auto begin = sequences_.back();
+      sequences_.pop_back();
+      note_field(begin);
+    }
+    return true;
+  }
 
 private:
+  void note_field(std::size_t begin) {
+    if (open_.size() == 1 && sequences_.empty())
+      fields_.push_back(crc32c(std::string_view{text_}.substr(begin)));
+  }
+
+  void note_flaw(const std::type_info& type, type_flaw why) {
+    if (flawed_type_ == nullptr) {
+      flawed_type_ = &type;
+      flaw_ = why;
+    }
+  }
+
+  /// A load begins with `initial`, if that is given.
+  template <class T>
+  void check_access([[maybe_unused]] const T* initial) {
+    if constexpr (requires { requires is_range_with_access<T, inspector<true>> && !has_inspect<T, inspector<true>>; })
+      if (seeks_flaws_ && !range_access<inspector>::comes_back(initial))
+        note_flaw(typeid(T), type_flaw::more_than_elements);
+  }
+
   /// CAF skips an unsafe type everywhere but directly in a container or a pair.
   template <class T>
   void note_unsafe() {
@@ -85,12 +133,13 @@ private:
     } else if constexpr (!is_no_field<std::remove_const_t<T>>) {
       const auto begin = text_.size();
       note_unsafe<T>();
-      if constexpr (!std::is_const_v<T> && !std::is_arithmetic_v<T> && has_inspect<T, inspector<true>>)
-        describe_struct<T>(is_flat_ ? std::addressof(x) : nullptr); // A proxy is of use only as it was passed.
+      // A proxy is of use only as it was passed. So is a struct without a default constructor.
+      [[maybe_unused]] const bool needs_object = is_flat_ || (seeks_flaws_ && !std::is_default_constructible_v<T>);
+      if constexpr (is_mutable_struct<T>)
+        describe_struct<T>(needs_object ? std::addressof(x) : nullptr);
       else
-        describe<std::remove_const_t<T>>();
-      if (open_.size() == 1)
-        fields_.push_back(crc32c(std::string_view{text_}.substr(begin)));
+        describe<std::remove_const_t<T>>(std::addressof(x));
+      note_field(begin);
     }
   }
 
@@ -110,10 +159,11 @@ private:
   }
 
   template <class T>
-  void describe() {
-    if constexpr (!seam::stores_types_of_caf && (std::is_enum_v<T> || has_inspect<T, inspector<true>>))
-      if (!std::is_empty_v<T> && type_of_caf_ == nullptr && std::string_view{typeid(T).name()}.starts_with("N3caf"))
-        type_of_caf_ = &typeid(T);
+  void describe(const T* initial = nullptr) {
+    if constexpr (!seam::stores_all_types && std::is_enum_v<T>)
+      if (std::string_view{typeid(T).name()}.starts_with("N3caf"))
+        note_flaw(typeid(T), type_flaw::enum_of_caf);
+    check_access(initial);
     if constexpr (std::is_arithmetic_v<T>) // The sign is left out, because that of `char` differs between machines.
       text_ += {std::is_floating_point_v<T> ? 'f' : 'i', static_cast<char>('0' + sizeof(T))};
     else if constexpr (has_inspect<T, inspector<true>>)
@@ -141,18 +191,27 @@ private:
   void describe_struct(T* given = nullptr) {
     describe_once<T>([this, given] {
       text_ += is_flat_ ? "" : "(";
-      try {
-        if constexpr (requires { inspect(*this, *given); })
-          if (given != nullptr)
-            static_cast<void>(inspect(*this, *given));
-        if constexpr (std::is_default_constructible_v<T>)
-          if (given == nullptr)
-            static_cast<void>(inspect(*this, *std::make_unique<T>()));
-      } catch (...) {
-        text_ += '!'; // Its `inspect` refuses empty values.
-      }
+      if constexpr (std::is_default_constructible_v<T> || requires { inspect(*this, *given); })
+        this->with_sample(given, [this](T& x) { static_cast<void>(inspect(*this, x)); });
       text_ += is_flat_ ? "" : ")";
     });
+  }
+
+  /// Calls `pass_fields` with `given`, or else with a new `T`.
+  template <class T>
+  void with_sample(T* given, const auto& pass_fields) {
+    auto outer_sequences = std::exchange(sequences_, {});
+    try {
+      std::unique_ptr<T> fresh;
+      if constexpr (std::is_default_constructible_v<T>)
+        if (given == nullptr)
+          given = (fresh = std::make_unique<T>()).get();
+      if (given != nullptr)
+        pass_fields(*given);
+    } catch (...) {
+      text_ += '!'; // Its `inspect` refuses empty values.
+    }
+    sequences_ = std::move(outer_sequences);
   }
 
   /// A type within itself appears as the distance to its outer place.
@@ -170,7 +229,10 @@ private:
   std::string text_;
   std::vector<std::type_index> open_; ///< The types that are being described, the outermost first.
   std::vector<std::uint64_t> fields_;
-  const std::type_info* type_of_caf_ = nullptr;
+  std::vector<std::size_t> sequences_; ///< Where the open sequences of the present `inspect` begin in the text.
+  const std::type_info* flawed_type_ = nullptr;
+  type_flaw flaw_{};
+  bool seeks_flaws_ = false;
   bool has_unsafe_part_ = false;
   bool is_flat_ = false;
 };

@@ -7,6 +7,8 @@
 
 #include <caf/all.hpp>
 
+#include <cmath>
+#include <concepts>
 #include <span>
 #include <stdexcept>
 #include <typeinfo>
@@ -36,8 +38,66 @@ template <class T, bool Saves>
 inline constexpr bool is_callback =
     Saves ? caf::meta::is_save_callback<T>::value : caf::meta::is_load_callback<T>::value;
 
-/// Whether a replicated actor may store CAF's own types. Their fields and codes differ between the versions.
-inline constexpr bool stores_types_of_caf = true;
+/// Whether a replicated actor may store each type that compiles. Otherwise its constructor looks for a `type_flaw`.
+inline constexpr bool stores_all_types = true;
+
+/// Whether a specialization of CAF's `inspector_access` describes `T` to that inspector. `apply_access` runs it.
+template <class T, class Inspector>
+concept has_access = false;
+bool apply_access(auto& f, auto& x) = delete;
+/// Returns whether that specialization replaces `save_field` or `load_field`.
+template <class T, class Inspector>
+constexpr bool has_own_field_access() {
+  return false;
+}
+
+/// Whether a number arrives as it was sent, except for the sign of a zero.
+bool can_send(std::floating_point auto x) {
+  return std::isnormal(x) || std::fpclassify(x) == FP_ZERO;
+}
+inline constexpr std::string_view unsendable_numbers = "an infinity, a NaN or a subnormal number";
+
+/// CAF's binary format. CAF itself would never return from an infinity.
+class finite_serializer final : public caf::stream_serializer<caf::containerbuf<std::string>> {
+public:
+  explicit finite_serializer(std::string& out) : stream_serializer{static_cast<caf::execution_unit*>(nullptr), out} {}
+
+private:
+  using stream_serializer::apply_impl;
+  caf::error apply_impl(float& x) override { return apply_finite(x); }
+  caf::error apply_impl(double& x) override { return apply_finite(x); }
+
+  caf::error apply_finite(auto& x) {
+    if (std::isinf(x))
+      throw std::runtime_error{"CAF 0.17 cannot encode an infinity. Encode its bits as an integer"};
+    return stream_serializer::apply_impl(x);
+  }
+};
+
+/// CAF encodes an enum as its number, but does not compile if the enum has an `inspect`. This has no such conflict.
+template <class Enum>
+struct enum_number {
+  friend caf::error inspect(auto& f, enum_number& x) {
+    using number = std::underlying_type_t<Enum>;
+    return compat::converted(
+        f, [&x] { return static_cast<number>(x.value); },
+        [&x](number loaded) { return x.value = static_cast<Enum>(loaded), true; });
+  }
+  Enum& value;
+};
+
+template <class Inspector, class T>
+decltype(auto) field_of(T& x) {
+  constexpr bool is_of_caf =
+      std::is_base_of_v<caf::serializer, Inspector> || std::is_base_of_v<caf::deserializer, Inspector>;
+  if constexpr (requires(Inspector & f) {
+                  requires is_of_caf && std::is_enum_v<T>;
+                  inspect(f, x);
+                })
+    return enum_number<T>{x};
+  else
+    return (x);
+}
 
 using error_category = caf::atom_value;
 using error_parts = basic_error_parts<error_category>;
@@ -52,6 +112,8 @@ struct error_enum {
   static constexpr error_enum of(std::string_view /*category*/) {
     return {};
   }
+  /// Returns whether each error comes back with its own enum.
+  static constexpr bool are_distinct(std::span<const error_enum> /*all*/) { return true; }
 };
 
 /// `error` must not be empty.
@@ -94,15 +156,26 @@ inline caf::actor_system_config& set_policy(caf::actor_system_config& config, co
 template <class Inspector, class Object, class... Fields>
 auto fields(Inspector& f, Object& /*object*/, Fields&... each) {
   static_assert(!std::is_enum_v<Object>, "troupe: `fields` is for structs. An enum among the fields needs no inspect");
-  return f(each...);
+  return [&f](auto&&... passed) { return f(passed...); }(seam::field_of<Inspector>(each)...);
+}
+
+template <class Inspector, class Get, class Set>
+auto converted(Inspector& f, [[maybe_unused]] Get get, Set set) {
+  std::decay_t<decltype(get())> value{};
+  if constexpr (Inspector::reads_state)
+    value = get();
+  return f(value, caf::meta::load_callback([&] {
+             return set(std::move(value)) ? caf::error{} : caf::make_error(caf::sec::invalid_argument);
+           }));
 }
 
 template <class... Values>
 std::string to_bytes(Values&... values) {
-  std::vector<char> bytes;
-  if (const auto failure = caf::binary_serializer{nullptr, bytes}(values...))
+  std::string bytes;
+  if (const auto failure = seam::finite_serializer{bytes}(values...))
     throw std::runtime_error{"a value cannot be encoded: " + to_string(failure)};
-  return {bytes.begin(), bytes.end()};
+  bytes.shrink_to_fit(); // A log entry may keep this buffer.
+  return bytes;
 }
 
 template <class... Values>

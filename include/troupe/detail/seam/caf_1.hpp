@@ -7,6 +7,9 @@
 
 #include <caf/all.hpp>
 
+#include <algorithm>
+#include <cmath>
+#include <concepts>
 #include <span>
 #include <stdexcept>
 #include <type_traits>
@@ -72,7 +75,51 @@ template <class T>
 inline constexpr bool is_annotation = false;
 template <class T, bool Saves>
 inline constexpr bool is_callback = false;
-inline constexpr bool stores_types_of_caf = false;
+inline constexpr bool stores_all_types = false;
+
+/// Only CAF's helpers for optionals and variants have `traits`. Their `apply` passes the object as its own field.
+template <class T, class Inspector>
+concept has_access = requires(Inspector& f, T& x) {
+  requires caf::detail::is_complete<caf::inspector_access<T>>;
+  requires !requires {
+    typename caf::inspector_access<T>::traits;
+  };
+  caf::inspector_access<T>::apply(f, x);
+};
+template <class T>
+bool apply_access(auto& f, T& x) {
+  return caf::inspector_access<T>::apply(f, x);
+}
+
+template <class Pointer, Pointer A, Pointer B>
+inline constexpr bool are_same = std::is_same_v<std::integral_constant<Pointer, A>, std::integral_constant<Pointer, B>>;
+
+template <class T, class Inspector>
+constexpr bool has_own_field_access() {
+  using own = caf::inspector_access<T>;
+  using usual = caf::inspector_access_base<T>;
+  using check = caf::detail::always_true_t;
+  using save = bool (*)(Inspector&, std::string_view, T&);
+  using load = bool (*)(Inspector&, std::string_view, T&, check&, check&);
+  if constexpr (requires { are_same<save, &own::save_field, nullptr>, are_same<load, &own::load_field, nullptr>; }) {
+    constexpr bool saves_as_usual = are_same<save, &own::save_field, &usual::save_field>;
+    constexpr bool loads_as_usual = are_same<load, &own::load_field, &usual::load_field>;
+    return !saves_as_usual || !loads_as_usual;
+  }
+  return false;
+}
+
+bool can_send(std::floating_point auto x) {
+  return std::fpclassify(x) != FP_SUBNORMAL;
+}
+inline constexpr std::string_view unsendable_numbers = "a subnormal number";
+
+/// The inspectors of CAF 1.1 return no errors.
+template <class Inspector>
+concept is_of_troupe = std::is_same_v<typename Inspector::result_type, caf::error>;
+
+/// What `compat::converted` returns to Troupe's inspectors. They ignore an enum's `inspect` that returns `bool`.
+struct conversion_done : caf::error {};
 
 enum class error_category : std::uint64_t {};
 using error_parts = basic_error_parts<error_category>;
@@ -92,6 +139,16 @@ struct error_enum {
     return {category_named(name), caf::type_id_v<Enum>, [](std::uint8_t code, caf::message context) {
               return caf::error{static_cast<Enum>(code), std::move(context)};
             }};
+  }
+
+  static constexpr bool are_distinct(std::span<const error_enum> all) {
+    const auto is_alone = [all](const error_enum& one) {
+      const auto is_other = [&](auto name, auto type) { return one.category == name && one.id != type; };
+      return !is_other(category_named("system"), caf::type_id_v<caf::sec>)
+          && !is_other(category_named("exit"), caf::type_id_v<caf::exit_reason>)
+          && std::ranges::none_of(all, [&](const auto& each) { return is_other(each.category, each.id); });
+    };
+    return std::ranges::all_of(all, is_alone);
   }
 };
 
@@ -182,10 +239,28 @@ inline caf::error error_from(error_parts parts, std::span<const error_enum> know
   return caf::make_error(caf::sec::runtime_error, std::move(parts.words), category, parts.code);
 }
 
+/// Whether the enum `T` has an `inspect` by `compat::converted`, and `Inspector` stores it.
+template <class Inspector, class T>
+constexpr bool is_converted() {
+  if constexpr (requires(Inspector & f, T & x) {
+                  requires is_of_troupe<Inspector> && std::is_enum_v<T>;
+                  inspect(f, x);
+                }) {
+    using result = decltype(inspect(std::declval<Inspector&>(), std::declval<T&>()));
+    // The bytes of another such enum depend on the version of CAF that has stored it.
+    static_assert(std::is_same_v<result, bool> || std::is_same_v<result, conversion_done>,
+                  "troupe: the enum T above has an inspect in the form of CAF 0.17, which `compat::fields` would "
+                  "ignore. Write it with `troupe::compat::converted`. If Troupe 0.8 on CAF 1.1 has stored this "
+                  "field, it is a number: let the inspect return bool instead");
+    return std::is_same_v<result, conversion_done>;
+  }
+  return false;
+}
+
 /// CAF 0.17 encodes an enum as its number.
-template <class T>
-auto field_of(auto& f, T& x) {
-  if constexpr (std::is_enum_v<T>)
+template <class Inspector, class T>
+auto field_of(Inspector& f, T& x) {
+  if constexpr (std::is_enum_v<T> && !is_converted<Inspector, T>())
     return f.field(
         "field", [&x] { return static_cast<std::underlying_type_t<T>>(x); },
         [&x](std::underlying_type_t<T> number) { return x = static_cast<T>(number), true; });
@@ -225,6 +300,14 @@ template <class Inspector, class Object, class... Fields>
 auto fields(Inspector& f, Object& object, Fields&... each) {
   static_assert(!std::is_enum_v<Object>, "troupe: `fields` is for structs. An enum among the fields needs no inspect");
   return f.object(object).fields(seam::field_of(f, each)...);
+}
+
+template <class Inspector, class Get, class Set>
+auto converted(Inspector& f, Get get, Set set) {
+  if constexpr (seam::is_of_troupe<Inspector>)
+    return f.apply(get, set), seam::conversion_done{};
+  else
+    return f.apply(get, set);
 }
 
 template <class... Values>
