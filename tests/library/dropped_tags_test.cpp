@@ -140,8 +140,8 @@ TEST_CASE("A node that lacks the tag of a pending timer calls on_end before it a
 }
 
 TEST_CASE("A node that lacks the tag of a pending effect logs it, and serves") {
-  const log_lines logged;
   lone_host host{order::emit};
+  const log_lines logged;
   auto& next = host.start(0, machine_of(false));
   for (int i = 0; i < 3; ++i)
     CHECK(next.submit(encoded(order::nothing)).get().is_answered());

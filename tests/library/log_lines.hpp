@@ -10,7 +10,7 @@
 
 namespace troupe::library {
 
-/// It must outlive the test's nodes.
+/// Make it after a `quiet_config`, which replaces the logger.
 class log_lines {
 public:
   log_lines() = default;
