@@ -130,14 +130,19 @@ class Builds(unittest.TestCase):
         self.assertEqual(self.admin(1 - leader, "backup", str(backup)).returncode, 0)
         for i in range(3):
             self.stop(i)
+        restored_at = time.time_ns() // 1000
         subprocess.run([second / "lock_server", "restore", backup, *(self.folder / f"copy-{i}" for i in range(3))],
                        check=True, capture_output=True, timeout=PATIENCE)
         for name, builds in ("copy", [second] * 3), ("data", [first] * 3):
             for i, build in enumerate(builds):
                 self.start_locks(i, build, name)
             dora = self.lock_client(2, "dora")
-            self.assertEqual([dora.ask(line) for line in ("holder printer", "holder door", "acquire lamp 1")],
-                             ["ada", "bob", "token 4"])
+            self.assertEqual([dora.ask(line) for line in ("holder printer", "holder door")], ["ada", "bob"])
+            token = int(dora.ask("acquire lamp 1").removeprefix("token "))
+            if name == "copy":  # A restored cluster counts on from its id floor.
+                self.assertGreater(token, restored_at)
+            else:
+                self.assertEqual(token, 4)
             for i in range(3):
                 self.stop(i)
 
