@@ -99,14 +99,23 @@ struct cluster {
   }
   /// Returns the command's time.
   std::int64_t write(const std::string& command, std::size_t at = 0) {
+    // At level 1, a command that goes to a stopped leader is uncertain.
+    REQUIRE(eventually([&] { return nodes[at].read("").get().is_answered(); }));
     const auto result = nodes[at].submit(command).get();
     REQUIRE_FALSE(result.refused);
     return std::stoll(result.answer);
   }
   std::string read(const std::string& query = "") { return nodes[0].read(query).get().answer; }
-  /// Stops a node once it has applied all that the first one has, and returns its state.
+  /// Returns the end of the longest log. The node that has taken a command may not have its entry yet.
+  [[nodiscard]] log_index last_index() const {
+    log_index last;
+    for (const auto& each : nodes.nodes)
+      last = each ? std::max(last, each->state().last) : last;
+    return last;
+  }
+  /// Stops a node once it has applied all that any node has, and returns its state.
   state_files stop_up_to_date(std::size_t i) {
-    const auto goal = nodes[0].state().last;
+    const auto goal = last_index();
     REQUIRE(eventually([&] { return nodes[i].state().applied >= goal; }));
     nodes.nodes[i].reset();
     return disks[i].written;
@@ -138,8 +147,10 @@ struct lost_cluster {
     old.write("a");
     behind = old.stop_up_to_date(2);
     old.start(2);
+    old.nodes.nodes[1].reset(); // So the third node applies nothing that its own log lacks.
     old.write("!");
     static_cast<void>(old.stop_up_to_date(2));
+    old.start(1);
     fs::copy(old.directory(2), left, fs::copy_options::recursive);
     equal = old.disks[2].written;
     old.write("!");
@@ -223,7 +234,7 @@ TEST_CASE("A state that is ahead of a recovered log is refused, and a lone node,
   next.write("b", 2);
   CHECK(next.read() == "a!!w!Wb");
   CHECK(next.read("effects") == effects);
-  const auto goal = next.nodes[0].state().last; // Once two nodes have stopped, the third commits nothing more.
+  const auto goal = next.last_index(); // Once two nodes have stopped, the third commits nothing more.
   for (std::size_t i = 0; i < 3; ++i)
     REQUIRE(eventually([&] { return next.nodes[i].state().applied >= goal; }));
   next.stop_all();
