@@ -243,19 +243,19 @@ class EtcdCalls(Counted):
 
 
 class Proposals:
-    """Entries proposed within the leader's process."""
+    """Entries proposed within a node's process. tests/bench/library_bench.hpp explains the verbs."""
 
-    def __init__(self, entries: int, proposals: int) -> None:
-        self.entries, self.proposals = entries, proposals
+    def __init__(self, entries: int, proposals: int, size: int = 128, verb: str = "run") -> None:
+        self.entries, self.proposals, self.size, self.verb = entries, proposals, size, verb
         self.ready: set[Counters] = set()
 
     def __call__(self, nodes: Server, seconds: float) -> Speed:
         assert isinstance(nodes, Counters)
         if nodes not in self.ready:
             self.ready.add(nodes)
-            nodes.run(self.entries, self.proposals, 0.3)
+            nodes.run(self.entries, self.proposals, 0.3, self.size, self.verb)
         before = nodes.cpu_seconds()
-        found = nodes.run(self.entries, self.proposals, seconds)
+        found = nodes.run(self.entries, self.proposals, seconds, self.size, self.verb)
         if found is None:
             raise Impossible("the nodes have lost their leader")
         count, took = found

@@ -313,17 +313,18 @@ class Counters(Processes):
     def await_ready(self) -> None:
         self.until("an election", lambda: self.run(1, 1, 0))
 
-    def run(self, entries: int, proposals: int, seconds: float) -> tuple[int, float] | None:
+    def run(self, entries: int, proposals: int, seconds: float, size: int = 128,
+            verb: str = "run") -> tuple[int, float] | None:
         """How many entries were answered, and in how many seconds; nothing if nobody leads."""
         self.check_running()
         for process in self.all:
             assert process.stdin and process.stdout
-            process.stdin.write(f"run {entries} {proposals} {seconds}\n")
+            process.stdin.write(f"{verb} {entries} {proposals} {seconds} {size}\n")
             process.stdin.flush()
             answer = process.stdout.readline().strip()
             if answer.startswith("failed"):
                 raise Impossible(answer)
-            if answer and answer != "follower":
+            if answer not in ("", "follower", "leader"):
                 self.check_running()  # Two nodes would go on, with less work.
                 count, took = answer.split()
                 return int(count), float(took)

@@ -23,10 +23,13 @@ using seconds = std::chrono::duration<double>;
 /// Counts the commands of one run. Any thread may report to it.
 class load {
 public:
-  load(int entries, int under_way, seconds lasts)
-      : entries_{static_cast<std::size_t>(entries)}, lasts_{lasts}, under_way_{under_way} {
-    command_.resize(bench::entry_bytes, 'x');
+  explicit load(const bench::order& asked)
+      : reads_{asked.reads}, entries_{static_cast<std::size_t>(asked.entries)}, lasts_{asked.lasts},
+        under_way_{asked.proposals} {
+    command_.resize(asked.bytes, 'x');
   }
+
+  [[nodiscard]] bool reads() const { return reads_; }
 
   /// Returns how many commands a proposal has.
   [[nodiscard]] std::size_t entries() const { return entries_; }
@@ -70,6 +73,7 @@ private:
       all_ended_.set_value();
   }
 
+  bool reads_;
   std::size_t entries_;
   clock::time_point began_ = clock::now();
   seconds lasts_;
@@ -90,22 +94,25 @@ auto inspect(auto& f, put& x) {
   return f(x.bytes);
 }
 
+struct get_count {};
+
 } // namespace
 
 TROUPE_NUMBERED_MESSAGE(shared_load, 300)
 TROUPE_NUMBERED_MESSAGE(::put, 301)
+TROUPE_NUMBERED_MESSAGE(::get_count, 302)
 
 namespace {
 
 /// Takes the lines of script/compare. `begin` puts a run's first proposals under way.
 void run_loads(bool has_batches, auto is_leader, auto begin) {
-  bench::obey(is_leader, [&](int entries, int under_way, seconds lasts) {
-    if (entries != 1 && !has_batches) {
+  bench::obey(is_leader, [&](const bench::order& asked) {
+    if (asked.entries != 1 && !has_batches) {
       std::cout << "failed: a proposal is one command here" << std::endl;
       return;
     }
-    const auto run = std::make_shared<load>(entries, under_way, lasts);
-    begin(run, under_way);
+    const auto run = std::make_shared<load>(asked);
+    begin(run, asked.proposals);
     run->report();
   });
 }
@@ -122,7 +129,7 @@ public:
               run_ = run;
               of_proposal_ = 0;
               for (int i = 0; i < under_way; ++i)
-                start();
+                run->reads() ? read() : start();
             },
             [this](const troupe::applied_command& m) { apply(m.index, m.command.view()); },
             [this](const troupe::applied_commands& batch) {
@@ -145,6 +152,18 @@ private:
     }
   }
 
+  void read() {
+    request(troupe::controls_of(peer_), caf::infinite, troupe::read_barrier{})
+        .then(
+            [this](const troupe::barrier_reply& reply) {
+              if (reply.refused)
+                run_->fail(in_words(*reply.refused));
+              else if (run_->count_applied())
+                read();
+            },
+            [this](const caf::error& error) { run_->fail(troupe::compat::render(system(), error)); });
+  }
+
   /// Each command is allocated by itself, as on all other sides.
   [[nodiscard]] troupe::shared_bytes make_command() const { return troupe::shared_bytes{std::string{run_->command()}}; }
 
@@ -160,8 +179,11 @@ private:
   }
 
   void apply(troupe::log_index index, std::string_view command) {
-    if (++count_ % snapshot_commands_ == 0)
+    ++count_;
+    if ((logged_bytes_ += command.size()) >= snapshot_bytes_) {
+      logged_bytes_ = 0;
       send(peer_, troupe::take_snapshot{index, troupe::shared_bytes{std::to_string(count_)}});
+    }
     if (!run_ || command != run_->command() || ++of_proposal_ < run_->entries())
       return;
     of_proposal_ = 0;
@@ -174,7 +196,8 @@ private:
   std::size_t of_proposal_ = 0; ///< The applied commands of the oldest proposal under way.
   std::uint64_t count_ = 0;
   /// Snapshots come about as often as those of a node.
-  std::uint64_t snapshot_commands_ = troupe::peer_options{}.snapshots.log_bytes / bench::entry_bytes;
+  std::uint64_t snapshot_bytes_ = troupe::peer_options{}.snapshots.log_bytes;
+  std::uint64_t logged_bytes_ = 0; ///< Since the last snapshot.
 };
 
 template <class Handle>
@@ -195,8 +218,9 @@ void serve_by_make(caf::actor_system& system, const troupe::node_config& config)
 }
 
 struct counter {
-  using messages = troupe::tags<troupe::tag<"put", put>>;
+  using messages = troupe::tags<troupe::tag<"put", put>, troupe::tag<"get", get_count>>;
   std::uint64_t handle(const put& /*command*/) { return ++count; }
+  [[nodiscard]] std::uint64_t handle(const get_count& /*query*/) const { return count; }
   std::uint64_t count = 0;
 };
 auto inspect(auto& f, counter& x) {
@@ -206,13 +230,16 @@ auto inspect(auto& f, counter& x) {
 /// A caller of a replicated actor. It has one request under way, until the run ends.
 void keep_calling(caf::event_based_actor* self, const troupe::replicated<counter>::actor_type& to,
                   const shared_load& run) {
-  self->request(to, caf::infinite, put{run->command()})
-      .then(
-          [=](std::uint64_t) {
-            if (run->count_applied())
-              keep_calling(self, to, run);
-          },
-          [=](const caf::error& error) { run->fail(troupe::compat::render(self->system(), error)); });
+  const auto call = [&](auto message) {
+    self->request(to, caf::infinite, std::move(message))
+        .then(
+            [=](std::uint64_t) {
+              if (run->count_applied())
+                keep_calling(self, to, run);
+            },
+            [=](const caf::error& error) { run->fail(troupe::compat::render(self->system(), error)); });
+  };
+  run->reads() ? call(get_count{}) : call(put{run->command()});
 }
 
 void serve_by_replicated(caf::actor_system& system, const troupe::node_config& config) {

@@ -11,11 +11,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { entry_bytes = 128, most_entries = 1024 };
+enum { most_entries = 1024 };
 
 /* The cluster's load while one is played. */
 struct load {
   unsigned entries;   /* Of one proposal. */
+  unsigned bytes;     /* Of one entry. */
   unsigned under_way; /* Proposals. */
   uint64_t answered;  /* Entries. */
   uint64_t began, until;
@@ -86,11 +87,11 @@ static void finish_proposal(struct raft_apply* proposal) {
 static void propose(struct raft_apply* proposal) {
   struct raft_buffer entries[most_entries];
   for (unsigned i = 0; i < load.entries; ++i) {
-    entries[i].len = entry_bytes;
-    entries[i].base = raft_malloc(entry_bytes);
+    entries[i].len = load.bytes;
+    entries[i].base = raft_malloc(load.bytes);
     if (entries[i].base == NULL)
       check(RAFT_NOMEM, "an entry");
-    memset(entries[i].base, 'x', entry_bytes);
+    memset(entries[i].base, 'x', load.bytes);
   }
   const int status = raft_apply(&raft, proposal, entries, load.entries, take);
   if (status == 0)
@@ -115,16 +116,17 @@ static void take(struct raft_apply* proposal, int status, void* result) {
 }
 
 static void obey(const char* words) {
-  unsigned entries, proposals;
+  unsigned entries, proposals, bytes;
   double seconds;
-  if (sscanf(words, "run %u %u %lf", &entries, &proposals, &seconds) != 3 || entries < 1 || entries > most_entries
-      || proposals < 1)
+  if (sscanf(words, "run %u %u %lf %u", &entries, &proposals, &seconds, &bytes) != 4 || entries < 1
+      || entries > most_entries || proposals < 1)
     puts("failed: not understood");
   else if (raft_state(&raft) != RAFT_LEADER)
     puts("follower");
   else {
     memset(&load, 0, sizeof load);
     load.entries = entries;
+    load.bytes = (bytes + 7) / 8 * 8; /* The library takes only multiples of 8. */
     load.under_way = proposals;
     load.began = uv_hrtime();
     load.until = load.began + (uint64_t)(seconds * 1e9);

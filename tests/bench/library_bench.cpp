@@ -22,8 +22,6 @@ using namespace troupe;
 
 namespace {
 
-using bench::entry_bytes;
-
 class counter final : public state_machine {
 public:
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
@@ -46,9 +44,9 @@ private:
 /// Keeps so many proposals under way until its time is over. Answers come on threads of the node's.
 class load {
 public:
-  load(node& to, int entries, int proposals, std::chrono::duration<double> lasts)
-      : to_{to}, entries_{entries}, until_{clock::now() + std::chrono::duration_cast<clock::duration>(lasts)},
-        proposals_(static_cast<std::size_t>(proposals)), under_way_{proposals} {}
+  load(node& to, const bench::order& asked)
+      : to_{to}, asked_{asked}, until_{clock::now() + std::chrono::duration_cast<clock::duration>(asked.lasts)},
+        proposals_(static_cast<std::size_t>(asked.proposals)), under_way_{asked.proposals} {}
 
   /// Prints what came of it.
   void run() {
@@ -70,11 +68,12 @@ private:
   };
 
   void propose(proposal& which) {
-    which.left = entries_;
-    if (entries_ > 1 && submit_together(to_, which))
+    which.left = asked_.entries;
+    if (asked_.entries > 1 && !asked_.reads && submit_together(to_, which))
       return;
-    for (int i = 0; i < entries_; ++i)
-      to_.submit(std::string(entry_bytes, 'x'), [this, &which](const outcome& what) { take(which, {&what, 1}); });
+    const auto then = [this, &which](const outcome& what) { take(which, {&what, 1}); };
+    for (int left = asked_.entries; left > 0; --left) // The last answer may end this load.
+      asked_.reads ? to_.read({}, then) : to_.submit(std::string(asked_.bytes, 'x'), then);
   }
 
   /// Returns false if this program is built against a release without `submit_all`.
@@ -83,7 +82,7 @@ private:
       to.submit_all(std::vector<std::string>{});
     };
     if constexpr (has_call)
-      to.submit_all(std::vector(static_cast<std::size_t>(entries_), std::string(entry_bytes, 'x')),
+      to.submit_all(std::vector(static_cast<std::size_t>(asked_.entries), std::string(asked_.bytes, 'x')),
                     [this, &which](const std::vector<outcome>& all) { take(which, all); });
     return has_call;
   }
@@ -102,7 +101,7 @@ private:
   }
 
   node& to_;
-  int entries_;
+  bench::order asked_;
   clock::time_point until_;
   std::vector<proposal> proposals_;
   std::atomic<int> under_way_;
@@ -120,9 +119,7 @@ int main(int argc, char** argv) try {
   }
   node here{bench::config_of(argv + 1), std::make_shared<counter>()};
   bench::obey([&] { return here.state().is_leader; },
-              [&](int entries, int proposals, auto lasts) {
-                load{here, entries, proposals, lasts}.run();
-              });
+              [&](const bench::order& asked) { load(here, asked).run(); });
 } catch (const std::exception& error) {
   std::cerr << "library_bench: " << error.what() << '\n';
   return 1;

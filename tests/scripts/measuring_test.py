@@ -100,15 +100,16 @@ class Tables(unittest.TestCase):
 
     def test_batches_stand_beside_batches_and_single_commands_beside_single_ones(self) -> None:
         compare = load("compare")
-        one, many, failed = (row for row in compare.ROWS if row.name.startswith("ways-"))
+        one, many, failed, *_ = (row for row in compare.ROWS if row.name.startswith("ways-"))
         speeds = {compare.OTHER: 100, compare.TROUPE: 900, "replicated": 500, "make": 400, compare.OTHER_BATCHES: 200,
                   "batches": 1800}
         found = {one: {side: [Speed(10, 1, 0)] for side in speeds}, failed: "failed: busy",
                  many: {side: [Speed(rate, 3600 / rate, 0)] for side, rate in speeds.items()}}
-        rates, ratios = (table.splitlines() for table in compare.ways(found))
-        self.assertEqual([rates[0], *rates[-2:]],
-                         ["| commands a second | 1 under way | 64 under way | CPU µs each, at 64 |",
-                          "| canonical raft in batches | 10 | 200 | 18 |", "| `make` in batches | 10 | 1,800 | 2 |"])
+        rates, times, ratios = (table.splitlines() for table in compare.ways(found))
+        self.assertEqual([rates[0], *rates[-2:], times[-1]],
+                         ["| commands a second | 1 under way | 64 under way |",
+                          "| canonical raft in batches | 10 | 200 |", "| `make` in batches | 10 | 1,800 |",
+                          "| `make` in batches | 1 | 2 |"])
         self.assertEqual(ratios[2:], ["| `node` | canonical raft | 1.00 | 9.00 |",
                                       "| `replicated` | canonical raft | 1.00 | 5.00 |",
                                       "| `make` | canonical raft | 1.00 | 4.00 |",
@@ -125,7 +126,13 @@ class Tables(unittest.TestCase):
         with contextlib.redirect_stderr(io.StringIO()):
             compare.measure([row], servers, "", rounds=1, seconds=1)
         for side, server in servers.items():
-            server.run.assert_called_with(*((64, 1) if "batches" in side else (1, 64)), 1)
+            server.run.assert_called_with(*((64, 1) if "batches" in side else (1, 64)), 1, 128, "run")
+
+    def test_only_ways_that_forward_are_asked_at_a_follower(self) -> None:
+        compare = load("compare")
+        row, = (row for row in compare.ROWS if row.name == "ways-follower")
+        verbs = {side: asked.verb for side in (*compare.WAY_NAMES, "previous") if (asked := row.ways.load_of(side))}
+        self.assertEqual(verbs, {compare.OTHER: "run", compare.TROUPE: "forward", "replicated": "forward"})
 
     def test_a_ratio_is_that_of_the_printed_figures(self):
         compare = load("compare")
