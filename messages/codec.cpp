@@ -61,6 +61,7 @@ std::uint32_t size_of(const shared_bytes& payload) {
 
 encoded_message begin_message(message_type type, const envelope& about) {
   encoded_message message{type, about.group, {}, {}};
+  message.head.reserve(192); // The heads of a lone command and of its reply then take one allocation each.
   wire_writer{message.head}.put(about.from.value()).put(about.to.value()).put(about.term.value());
   return message;
 }

@@ -40,8 +40,8 @@ void write_signal_guard::uncover_this_thread() {
     ::pthread_sigmask(SIG_SETMASK, &uncovered_mask, nullptr);
 }
 
-write_signal_guard::write_signal_guard() {
-  if (!is_thread_covered)
+write_signal_guard::write_signal_guard() : is_outermost_{!std::exchange(is_thread_covered, true)} {
+  if (is_outermost_)
     block_write_signals(&mask_before_);
   errno = 0;
 }
@@ -53,8 +53,10 @@ write_signal_guard::~write_signal_guard() {
     const timespec at_once{};
     ::sigtimedwait(&sent, nullptr, &at_once);
   }
-  if (!is_thread_covered)
+  if (is_outermost_) {
+    is_thread_covered = false;
     ::pthread_sigmask(SIG_SETMASK, &mask_before_, nullptr);
+  }
   errno = number;
 }
 

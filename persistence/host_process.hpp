@@ -11,6 +11,7 @@ namespace troupe {
 /// ends the process: SIGPIPE if a pipe has no reader, and SIGXFSZ beyond `ulimit -f`.
 ///
 /// It blocks both, and discards the one that `errno` explains at its end. Masks and handlers are then as before.
+/// A guard within another needs no system call.
 class write_signal_guard {
 public:
   write_signal_guard();
@@ -25,6 +26,7 @@ public:
   static void uncover_this_thread();
 
 private:
+  bool is_outermost_;
   sigset_t mask_before_{};
 };
 

@@ -22,7 +22,6 @@
 #include "persistence/vote_file.hpp"
 #include "troupe/storage.hpp"
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
@@ -237,7 +236,7 @@ private:
   /// Groups with snapshots that a start written, but not synced yet, has no use for: those below the index.
   std::unordered_map<group_id, log_index> outdated_;
   /// Work that may be done now, since what it rests on is durable.
-  std::deque<chore> removals_;
+  std::vector<chore> removals_;
   /// The running chore owns these. It leaves those that found no room to the next chore.
   std::shared_ptr<std::vector<chore>> removals_under_way_ = std::make_shared<std::vector<chore>>();
   /// What the disk lacked at the last failed call, and what the running chore has met.

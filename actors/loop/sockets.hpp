@@ -60,6 +60,13 @@ public:
 
   /// Returns the time since the last `wait` woke up.
   [[nodiscard]] duration turn_time() const { return std::chrono::steady_clock::now() - iteration_began_; }
+  [[nodiscard]] instant turn_began() const { return iteration_began_; }
+  /// Returns how many sockets the last `wait` has found ready: those with priority, or the others.
+  [[nodiscard]] std::size_t ready_count(bool with_priority) const { return ready_counts_[with_priority ? 1 : 0]; }
+  /// Returns whether a `wait` would return at once, for a socket or a `wake`.
+  [[nodiscard]] bool has_input() const;
+  /// Counts the sends to streams with priority.
+  [[nodiscard]] std::uint64_t priority_sends() const { return priority_sends_; }
 
   /// Returns the number of streams whose other end is unknown: during a TLS handshake, or with `read_little`.
   [[nodiscard]] std::size_t stranger_count() const { return stranger_count_; }
@@ -142,6 +149,8 @@ private:
   io_interface wanted_;
   std::optional<socket_calls> calls_;
   instant iteration_began_;
+  std::array<std::size_t, 2> ready_counts_{};
+  std::uint64_t priority_sends_ = 0;
   std::vector<epoll_event> events_;      ///< Of this turn.
   std::vector<stream*> prioritized_;     ///< Open ones only.
   std::vector<pollfd> priority_polls_;   ///< One for each of them.

@@ -78,6 +78,13 @@ public:
     return finish_step();
   }
 
+  /// Takes back the actions of a step once they are executed, so that the next step needs no allocation.
+  void reuse(std::vector<peer_action> actions) {
+    actions.clear();
+    if (actions.capacity() <= kept_actions && peer_.out.actions.empty())
+      peer_.out.actions = std::move(actions);
+  }
+
   /// Sets the wall clock for the next steps, in microseconds since 1970. It must have been read before `now`.
   void set_wall_time(std::int64_t wall, instant before, instant now) { raft_.set_wall_time(wall, before, now); }
 
@@ -105,6 +112,8 @@ private:
       return event.about.group == state_.group && event.about.to == state_.self && others_.contains(event.about.from);
     return true;
   }
+
+  static constexpr std::size_t kept_actions = 16;
 
   void handle(const auto& event) { run_raft(event); }
   void handle(raft_event::begin event);

@@ -59,8 +59,10 @@ struct listen_error : std::runtime_error {
 
 /// Where a node calls its state machine. Either way a command that takes seconds holds up no heartbeat.
 enum class applier_mode {
-  loop,   ///< On the event loop, beside sockets and Raft: no thread is woken for a command.
-  thread, ///< On a thread of its own: for commands that compute much, when a core is free.
+  /// On the event loop, beside sockets and Raft: no thread is woken for a command. The loop may change its thread.
+  loop,
+  /// On a thread of its own: for commands that compute much. `apply`, `query`, `save` and `load` all run there.
+  thread,
 };
 
 class node_observer;
@@ -119,13 +121,14 @@ struct node_config {
                                       const std::vector<std::string>& addresses);
 };
 
-/// A running node. All members may be called from any thread, but not from the state machine and not from a callback.
-/// So may the constructor and the destructor. These and `stop` need no free worker of CAF, so an actor may own a node.
+/// A running node. Any thread may call its members, constructor and destructor. The state machine may call none, and a
+/// callback none that waits. Constructor, destructor and `stop` need no free worker of CAF, so an actor may own a node.
 /// "In your process" in docs/develop/nodes.md has more on that, and covers signals and `fork`.
 ///
 /// Logs warnings to stderr by default (see logging.hpp). One thread runs sockets, Raft and the state machine; a second
-/// takes over during long commands. Two threads use the disk, and one records peers' identities. CAF adds two workers,
-/// unless you supply the actor system. `applier_mode::thread` adds one thread, and so does a name lookup.
+/// takes over while a command, a sync or one of your actors lasts there. None takes over from a callback.
+/// Two threads use the disk, and one records peers' identities. CAF adds two workers, unless you supply the actor
+/// system. `applier_mode::thread` and a name lookup add one each.
 class node {
 public:
   /// Starts a node in its own actor system: recovers the data directory, listens, and takes part in Raft. A new cluster

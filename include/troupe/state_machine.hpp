@@ -186,8 +186,8 @@ struct unknown_tags {
 };
 
 /// A deterministic state machine (paper §2). Called by one applier only, one call at a time, in log order: it needs no
-/// lock. The same commands must give the same state and the same answers everywhere: no clock, no randomness, no
-/// iteration order of hashes.
+/// lock. The calling thread may change: see `applier_mode`. The same commands must give the same state and the same
+/// answers everywhere: no clock, no randomness, no iteration order of hashes.
 class state_machine {
 public:
   virtual ~state_machine() = default;

@@ -118,8 +118,7 @@ int main(int argc, char** argv) try {
     return 2;
   }
   node here{bench::config_of(argv + 1), std::make_shared<counter>()};
-  bench::obey([&] { return here.state().is_leader; },
-              [&](const bench::order& asked) { load(here, asked).run(); });
+  bench::obey([&] { return here.state().is_leader; }, [&](const bench::order& asked) { load(here, asked).run(); });
 } catch (const std::exception& error) {
   std::cerr << "library_bench: " << error.what() << '\n';
   return 1;

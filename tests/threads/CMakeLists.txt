@@ -1,5 +1,5 @@
-# What several threads use at once and needs no CAF, and the tests in which they do. Built alone, with the thread
-# sanitizer: cmake --preset tsan.
+# What several threads use at once and needs no mailbox of CAF, and the tests in which they do. Built alone, with the
+# thread sanitizer: cmake --preset tsan.
 include(doctest)
 
 file(GLOB persistence CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/messages/*.cpp ${PROJECT_SOURCE_DIR}/persistence/*.cpp
@@ -20,3 +20,17 @@ target_precompile_headers(threads_tests PRIVATE <doctest/doctest.h> <filesystem>
 troupe_unity_by_folder(troupe_for_threads)
 set_target_properties(threads_tests PROPERTIES UNITY_BUILD OFF)
 doctest_discover_tests(threads_tests PROPERTIES TIMEOUT 300 LABELS threads)
+
+find_package(CAF MODULE REQUIRED)
+if(CAF_SERIES STREQUAL 1.1) # The jobs of this test have the interface of 0.17.
+  return()
+endif()
+find_package(URING REQUIRED)
+find_package(OpenSSL REQUIRED)
+file(GLOB tls CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/tls/*.cpp)
+set(loop event_loop.cpp held_handles.cpp outbox.cpp socket_calls.cpp sockets.cpp sockets_tls.cpp)
+list(TRANSFORM loop PREPEND ${PROJECT_SOURCE_DIR}/actors/loop/)
+add_executable(handover_tests ${tests}/support/main.cpp handover_test.cpp ${loop} ${tls})
+target_link_libraries(handover_tests PRIVATE troupe_for_threads doctest::doctest CAF::core OpenSSL::SSL URING::uring)
+set_target_properties(handover_tests PROPERTIES UNITY_BUILD OFF)
+doctest_discover_tests(handover_tests PROPERTIES TIMEOUT 300 LABELS threads)
