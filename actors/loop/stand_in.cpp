@@ -1,5 +1,7 @@
 #include "actors/loop/stand_in.hpp"
 
+#include <pthread.h>
+
 #include <chrono>
 #include <system_error>
 #include <utility>
@@ -15,6 +17,11 @@ constexpr int most_idle_looks = 10;
 
 /// Of this thread's work.
 thread_local std::uint64_t own_mark = 0;
+
+timespec steady_time_in(std::chrono::nanoseconds delay) {
+  const auto nanoseconds = (std::chrono::steady_clock::now().time_since_epoch() + delay).count();
+  return {.tv_sec = nanoseconds / std::nano::den, .tv_nsec = nanoseconds % std::nano::den};
+}
 
 constexpr bool is_under_way(std::uint64_t mark) {
   return mark % 2 == 1;
@@ -104,10 +111,13 @@ void stand_in::run() {
   }
 }
 
+// Some builds of libstdc++ time `wait_for` by the wall clock. A step back would then stop the looks for so long.
 bool stand_in::watch(std::unique_lock<std::mutex>& hold) {
   auto seen = mark_.load();
   for (int idle_looks = 0; idle_looks < most_idle_looks && !has_ended_;) {
-    changed_.wait_for(hold, between_looks, [this] { return has_ended_; });
+    const auto until = steady_time_in(between_looks);
+    for (int code = 0; code == 0 && !has_ended_;)
+      code = ::pthread_cond_clockwait(changed_.native_handle(), hold.mutex()->native_handle(), CLOCK_MONOTONIC, &until);
     auto found = std::exchange(seen, mark_.load());
     if (found != seen) {
       idle_looks = 0;
