@@ -6,8 +6,10 @@
 
 const assert = require("node:assert/strict");
 const { once } = require("node:events");
+const { resolve } = require("node:path");
 const { setTimeout: pause } = require("node:timers/promises");
-const { RedisStore } = require("connect-redis");
+// The package exports its name only to `import`, which ignores NODE_PATH.
+const { RedisStore } = require(resolve(process.env.NODE_PATH, "connect-redis/dist/connect-redis.js"));
 const express = require("express");
 const session = require("express-session");
 const { createClient } = require("redis");

@@ -10,7 +10,7 @@ if cmp -s package-lock.json "$mark"; then
   exit 0
 fi
 command -v npm >/dev/null || {
-  echo "there is no npm: run script/setup" >&2
+  echo "there is no npm: install Node.js 26" >&2
   exit 1
 }
 mkdir -p "$to"

@@ -44,14 +44,16 @@ async function keepForecasts(forecasts) {
   const kept = [];
   let failed = 0;
   let closing = false;
+  let error;
+  forecasts.on("error", (reported) => (error = reported));
   process.once("SIGTERM", () => (closing = true));
   console.log("open");
   while (!closing) {
     const hour = `hour ${kept.length + failed}`;
-    try {
-      assert.equal(await forecasts.set(hour, { sky: "clear" }), true);
+    error = undefined;
+    if (await forecasts.set(hour, { sky: "clear" })) {
       kept.push(hour);
-    } catch (error) {
+    } else {
       assert.match(error.message, /^(CLUSTERDOWN|BUSY|UNCERTAIN) |^Socket closed|^(read|write|connect) E/i);
       failed++;
       await pause(20);
@@ -63,9 +65,9 @@ async function keepForecasts(forecasts) {
 }
 
 function openStore(url, namespace) {
-  // Unless both throw, keyv may answer `true` though nothing was kept.
+  // A failed `set` answers `false`, and its error goes to the listeners.
   const store = new KeyvRedis(url, { namespace, throwOnErrors: true });
-  const keyv = new Keyv({ store, namespace, useKeyPrefix: false, throwOnErrors: true });
+  const keyv = new Keyv({ store, namespace });
   keyv.on("error", (error) => console.error(`the store says: ${error.message}`));
   return keyv;
 }

@@ -24,8 +24,7 @@ async function connect() {
   return createSentinel({
     name: "mymaster",
     sentinelRootNodes: nodes,
-    // Before version 6.2, it would dial a dead master for ever, and not ask the sentinels again.
-    nodeClientOptions: { password, socket: { reconnectStrategy: false } },
+    nodeClientOptions: { password },
     sentinelClientOptions: { password },
     maxCommandRediscovers: 120, // One a second, for as long as the test waits.
   }).on("error", console.error).connect();
