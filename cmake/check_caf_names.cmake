@@ -4,7 +4,7 @@
 #
 #  1. Outside the seam, no source that builds with both versions tests the version, or uses a name of only one.
 #  2. The seam lists each local message of those sources.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 if(NOT ROOT)
   cmake_path(GET CMAKE_CURRENT_LIST_DIR PARENT_PATH ROOT)

@@ -10,7 +10,7 @@ set_target_properties(troupe_library PROPERTIES OUTPUT_NAME troupe EXPORT_NAME t
 target_include_directories(troupe_library SYSTEM INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)
 # Troupe itself needs no CAF::io. Programs load its middleman for their own clients, as examples/locks does.
 target_link_libraries(troupe_library INTERFACE CAF::io spdlog::spdlog ISAL::isal URING::uring OpenSSL::SSL)
-target_compile_features(troupe_library INTERFACE cxx_std_20)
+target_compile_features(troupe_library INTERFACE cxx_std_23)
 target_compile_definitions(troupe_library INTERFACE CAF_ENABLE_TYPE_ID_CHECKS)
 add_library(troupe::troupe ALIAS troupe_library)
 

@@ -38,8 +38,20 @@ if(TROUPE_PROGRAM)
                 execute_process(COMMAND chmod -R u=rwX,go=rX \"\$ENV{DESTDIR}/usr/share\" COMMAND_ERROR_IS_FATAL ANY)"
           COMPONENT service EXCLUDE_FROM_ALL)
   install_package_documents(troupe service)
-  # These libraries are compiled into the program, and their licences must come with it.
-  foreach(package libcli11-dev liblua5.1-0-dev nlohmann-json3-dev)
+  install(DIRECTORY DESTINATION /usr/lib/troupe COMPONENT service EXCLUDE_FROM_ALL)
+  foreach(library libstdc++.so.6 libgcc_s.so.1) # The compiler's runtime is newer than Debian's.
+    execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=${library} OUTPUT_VARIABLE original
+                    OUTPUT_STRIP_TRAILING_WHITESPACE)
+    install(CODE "set(copy \"\$ENV{DESTDIR}/usr/lib/troupe/${library}\")
+                  execute_process(COMMAND \"${CMAKE_STRIP}\" --strip-unneeded -o \"\${copy}\" \"${original}\"
+                                  COMMAND_ERROR_IS_FATAL ANY)
+                  file(CHMOD \"\${copy}\" PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)"
+            COMPONENT service EXCLUDE_FROM_ALL)
+  endforeach()
+  install(CODE "execute_process(COMMAND patchelf --set-rpath [[$ORIGIN/../lib/troupe]] \"\$ENV{DESTDIR}/usr/bin/troupe\"
+                                COMMAND_ERROR_IS_FATAL ANY)" COMPONENT service EXCLUDE_FROM_ALL)
+  # These libraries are compiled into the program or packed with it, and their licences must come with it.
+  foreach(package libcli11-dev liblua5.1-0-dev nlohmann-json3-dev libstdc++6)
     install(FILES /usr/share/doc/${package}/copyright DESTINATION /usr/share/doc/troupe/licences
             RENAME ${package}.copyright COMPONENT service EXCLUDE_FROM_ALL)
   endforeach()

@@ -4,7 +4,11 @@ FROM debian:12-slim AS build
 WORKDIR /src
 COPY script/setup script/
 COPY script/without-services script/without-services/
-RUN script/setup --package
+RUN script/setup --package && script/setup --only ca-certificates
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+COPY packaging/toolchain packaging/
+RUN packaging/toolchain /opt/toolchain
+ENV PATH=/opt/toolchain/bin:$PATH
 COPY . .
 RUN script/build package tarball \
  && mkdir /opt/troupe && tar -xf build/package/troupe-*.tar.gz -C /opt/troupe --strip-components=1

@@ -48,7 +48,7 @@ void append_delta(std::string& out, std::int64_t delta) {
 void append_time(std::string& out, std::int64_t milliseconds) {
   auto number = static_cast<std::uint64_t>(milliseconds);
   if constexpr (std::endian::native == std::endian::little)
-    number = __builtin_bswap64(number);
+    number = std::byteswap(number);
   char bytes[1 + sizeof number] = {sizeof number};
   std::memcpy(bytes + 1, &number, sizeof number);
   out.append(bytes, sizeof bytes);

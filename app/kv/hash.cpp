@@ -28,7 +28,7 @@ std::uint64_t word_at(const char* bytes) {
   std::uint64_t word = 0;
   std::memcpy(&word, bytes, sizeof word);
   if constexpr (std::endian::native == std::endian::big)
-    word = __builtin_bswap64(word);
+    word = std::byteswap(word);
   return word;
 }
 

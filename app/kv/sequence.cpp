@@ -294,7 +294,7 @@ void release(sequence_node* node) {
 
 void append_ordered(std::string& out, std::uint64_t number) {
   if constexpr (std::endian::native == std::endian::little)
-    number = __builtin_bswap64(number);
+    number = std::byteswap(number);
   char bytes[sizeof number];
   std::memcpy(bytes, &number, sizeof number);
   out.append(bytes, sizeof bytes);
@@ -305,7 +305,7 @@ std::uint64_t ordered_at(std::string_view item) {
   if (item.size() >= 8) {
     std::memcpy(&number, item.data(), 8);
     if constexpr (std::endian::native == std::endian::little)
-      number = __builtin_bswap64(number);
+      number = std::byteswap(number);
     return number;
   }
   for (std::size_t i = 0; i < item.size(); ++i)

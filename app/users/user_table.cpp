@@ -114,7 +114,9 @@ std::optional<user> user_table::find(std::string_view name) const {
   if (found == users_.end())
     return std::nullopt;
   user made;
-  return made.apply(decode_all(found->second.rules)).empty() ? made : user{}; // Rules that make no sense allow nothing.
+  if (!made.apply(decode_all(found->second.rules)).empty())
+    return user{}; // Rules that make no sense allow nothing.
+  return made;
 }
 
 std::string set_user_entry(std::string_view name, std::span<const std::string> rules) {

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(bank LANGUAGES CXX)
 find_package(troupe 0.1 REQUIRED COMPONENTS stage)
 add_executable(bank_on_stage bank.cpp bank_workload.cpp main.cpp)

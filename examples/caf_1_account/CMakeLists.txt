@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(caf_1_account LANGUAGES CXX)
 find_package(CAF 1.1 REQUIRED)
 find_package(troupe 0.9 REQUIRED)

@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(failover_test LANGUAGES CXX)
 find_package(troupe 0.6 REQUIRED COMPONENTS stage)
 find_package(doctest REQUIRED)

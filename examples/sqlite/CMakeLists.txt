@@ -1,6 +1,6 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(sqlite LANGUAGES CXX)
 find_package(troupe 0.3 REQUIRED)
 find_package(SQLite3 REQUIRED)
 add_executable(sql_node main.cpp database.cpp sql_machine.cpp)
-target_link_libraries(sql_node PRIVATE troupe::troupe SQLite::SQLite3)
+target_link_libraries(sql_node PRIVATE troupe::troupe SQLite3::SQLite3)

@@ -106,7 +106,7 @@ def compile_tool(name: str, *flags: str) -> str:
     newest = max(os.path.getmtime(path) for path in (source, *glob.glob(f"{TOP}/tests/bench/*.hpp")))
     if not os.path.exists(made) or os.path.getmtime(made) < newest:
         os.makedirs(os.path.dirname(made), exist_ok=True)
-        run_step(["g++", "-std=c++20", "-O2", "-pthread", "-I.", *flags, source, "-o", made], TOP)
+        run_step(["g++", "-std=c++23", "-O2", "-pthread", "-I.", *flags, source, "-o", made], TOP)
     return made
 
 

@@ -189,7 +189,7 @@ void group_watch::observe(const peer_message& message) {
   } else if (const auto* piece = std::get_if<install_snapshot>(&message)) {
     note_leader(envelope.from, envelope.term);
     marks.hit(sometimes::snapshot_sent);
-    if (piece->bytes.size() == 0)
+    if (piece->bytes.empty())
       questions_.emplace(envelope.to, piece->number);
   } else if (const auto* stored = std::get_if<snapshot_reply>(&message)) {
     if (stored->is_installed)

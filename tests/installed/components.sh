@@ -42,7 +42,7 @@ done
 # find_package accepts this release and all earlier ones, but no later one.
 mkdir "$scratch/versions"
 cat >"$scratch/versions/CMakeLists.txt" <<'END'
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(versions LANGUAGES CXX)
 foreach(wanted 0.1 0.2 0.3 ${INSTALLED})
   find_package(troupe ${wanted} REQUIRED)

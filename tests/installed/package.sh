@@ -43,6 +43,9 @@ install_packages() {
 }
 install_packages
 troupe=$machine/usr/bin/troupe settings=$machine/etc/troupe/node.toml
+for library in libstdc++.so.6 libgcc_s.so.1; do
+  [[ $(ldd "$troupe") == *"/lib/troupe/$library "* ]] || fail "the program takes the system's $library, which may be too old"
+done
 grep -q PUC-Rio "$machine/usr/share/doc/troupe/licences/liblua5.1-0-dev.copyright" || fail "Lua's licence is missing"
 [ -s "$machine/usr/share/doc/troupe/operate/backup.md" ] || fail "the manual is missing"
 for package in "$program" "$development"; do

@@ -183,7 +183,7 @@ TEST_CASE("A value that is loaded into a temporary is an error, which names the 
                   lost_field);
   const auto lossy = [](auto& f, auto& x) { return f(x.path.string()); };
   using nested = std::unordered_map<int, std::optional<record<decltype(lossy)>>>;
-  CHECK_NOTHROW(static_cast<void>(load_value<nested>(bytes_of(nested{{1, {{}}}}))));
+  CHECK_NOTHROW(static_cast<void>(load_value<nested>(bytes_of(nested{{1, record<decltype(lossy)>{}}}))));
   CHECK_THROWS_AS(
       static_cast<void>(load_value<nested>(bytes_of(nested{{1, {{"", "", 0, 0}}}, {2, {{"/", "", 0, 0}}}}))),
       lost_field);

@@ -19,7 +19,7 @@ from support import PROGRAM, TOP, Case, blocks, enter_namespaces, json_lines, ma
 
 MANIFEST = list(yaml.safe_load_all((TOP / "packaging/kubernetes/troupe.yaml").read_text()))
 SHARDED = list(yaml.safe_load_all((TOP / "packaging/kubernetes/troupe-sharded.yaml").read_text()))
-DOCKERFILE = (TOP / "packaging/Dockerfile").read_text()
+DOCKERFILE = (TOP / "packaging/Dockerfile").read_text().rpartition("\nFROM ")[2]  # The last stage.
 IMAGE = {
     "program": Path(PROGRAM),
     "entrypoint": json.loads(re.search(r"^ENTRYPOINT (.*)", DOCKERFILE, re.MULTILINE)[1]),

@@ -12,9 +12,9 @@ from support import PROGRAM, TOP, Case, enter_namespaces, main, run, until
 
 class Tarball(Case):
     def make_root(self):
-        """Returns a system of only this machine's glibc and libgcc_s."""
+        """Returns a system of only this machine's glibc."""
         root = self.dir / "root"
-        for file in re.findall(r"/\S+/(?:ld-|lib(?:c|m|dl|pthread|gcc_s)\.so)\S*", run("ldd", PROGRAM)):
+        for file in re.findall(r"/\S+/(?:ld-|lib(?:c|m|dl|pthread)\.so)\S*", run("ldd", PROGRAM)):
             (root / file[1:]).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(file, root / file[1:])
         return root
@@ -53,7 +53,8 @@ class Tarball(Case):
 
         licences = tree / "share/doc/troupe/licences"
         for library in (tree / "lib/troupe").iterdir():
-            package = run("dpkg-query", "--search", f"*/{library.name}").split(":")[0]
+            name = library.name.replace("libgcc_s.so.1", "libstdc++.so.6")  # One licence covers GCC's runtime.
+            package = run("dpkg-query", "--search", f"*/{name}").split(":")[0]
             self.assertTrue((licences / f"{package}.copyright").is_file(), library)
         for file in ("doc/troupe/LICENSE", "doc/troupe/licences/Apache-2.0", "man/man1/troupe-node.1.gz",
                      "doc/troupe/licences/libcli11-dev.copyright", "doc/troupe/licences/liblua5.1-0-dev.copyright",

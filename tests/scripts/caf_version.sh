@@ -5,7 +5,7 @@ set -euo pipefail
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 cat >"$scratch/CMakeLists.txt" <<END
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(versions LANGUAGES CXX)
 list(APPEND CMAKE_MODULE_PATH "$1")
 find_package(CAF MODULE REQUIRED)

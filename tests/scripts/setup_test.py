@@ -130,7 +130,7 @@ ln -s "$DPKG_ROOT"/lib/systemd/system/*.service etc/systemd/system/getty.target.
 
     def test_a_user_whom_sudo_refuses_learns_what_root_must_run(self):
         self.write("bin/sudo", "#!/bin/sh\nexit 1\n")
-        self.assertIn("as root, run: script/setup --only g++", self.install("script/setup", "--raft", code=1))
+        self.assertIn("as root, run: script/setup --only libc6-dev", self.install("script/setup", "--raft", code=1))
 
     def test_measurements_install_in_the_same_way(self):
         self.install(sys.executable, "-Bc", "from measuring import preparing; preparing.install(['sample'])",

@@ -110,7 +110,7 @@ bit_range range_of(const call& c, std::size_t i, std::string_view bytes, bool mu
 std::uint64_t word_at(std::string_view bytes, std::size_t at) {
   std::uint64_t word = 0;
   std::memcpy(&word, bytes.data() + at, std::min<std::size_t>(8, bytes.size() - at));
-  return std::endian::native == std::endian::little ? __builtin_bswap64(word) : word;
+  return std::endian::native == std::endian::little ? std::byteswap(word) : word;
 }
 
 /// Calls `see(place, word, mask)` for each word of 64 bits that the range touches, until it returns false. The mask has

@@ -68,7 +68,7 @@ void push_bit(lua_State* lua) {
       {"arshift", shift_bits<bit_shift::right_with_sign>},
       {"rol", shift_bits<bit_shift::around_left>},
       {"ror", shift_bits<bit_shift::around_right>},
-      {"bswap", [](lua_State* state) { return return_bits(state, __builtin_bswap32(bits_at(state, 1))); }},
+      {"bswap", [](lua_State* state) { return return_bits(state, std::byteswap(bits_at(state, 1))); }},
       {"tohex", bits_as_hex}};
   push_functions(lua, functions);
 }

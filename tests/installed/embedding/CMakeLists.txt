@@ -1,6 +1,6 @@
 # A project of somebody else's that takes Troupe in and builds it with its own program: from the git repository
 # TROUPE_URL, or from the directory TROUPE_DIRECTORY. Its warnings are strict, and its settings are its own.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(embedding LANGUAGES CXX)
 
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror)

@@ -3,7 +3,7 @@
 # Compiles mistakes.cpp.in, and demands an error for each of its "// error:" comments.
 set -euo pipefail
 source=$(dirname "$0")/mistakes.cpp.in
-errors=$("$@" -std=c++20 -DCAF_ENABLE_TYPE_ID_CHECKS -fsyntax-only -x c++ "$source" 2>&1 | grep 'error: ' || true)
+errors=$("$@" -std=c++23 -DCAF_ENABLE_TYPE_ID_CHECKS -fsyntax-only -x c++ "$source" 2>&1 | grep 'error: ' || true)
 status=0
 while read -r expected; do
   if ! grep -qF "troupe: $expected" <<<"$errors"; then

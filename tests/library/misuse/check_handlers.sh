@@ -5,7 +5,7 @@ set -euo pipefail
 source=$(dirname "$0")/handlers.cpp.in
 limit=()
 [[ $("$1" --version) != *clang* ]] || limit=(-ferror-limit=0)
-output=$(LC_ALL=C "$@" -std=c++20 -Wall -Wextra "${limit[@]}" -fsyntax-only -x c++ "$source" 2>&1 || true)
+output=$(LC_ALL=C "$@" -std=c++23 -Wall -Wextra "${limit[@]}" -fsyntax-only -x c++ "$source" 2>&1 || true)
 expected=$(sed -nE 's/^(ONE\(|PAIR\(|struct )(refused_\w+).*/\2/p
                     s/^THREE\((refused_\w+).*/\1_plain\n\1_final\n\1_template/p' "$source" | sort)
 refused=$(grep -E '[Ii]n instantiation of' <<<"$output" | grep -oP '(handler<|check_first_match(<|.*State = ))\K\w+' \

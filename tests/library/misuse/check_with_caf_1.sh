@@ -3,7 +3,7 @@
 # Compiles mistakes_with_caf_1.cpp.in, and demands exactly the errors of its "// error:" comments.
 set -euo pipefail
 source=$(dirname "$0")/mistakes_with_caf_1.cpp.in
-errors=$("$@" -std=c++20 -fsyntax-only -x c++ "$source" 2>&1 | grep 'error: ' || true)
+errors=$("$@" -std=c++23 -fsyntax-only -x c++ "$source" 2>&1 | grep 'error: ' || true)
 status=0
 while read -r expected; do
   grep -qF "troupe: $expected" <<<"$errors" || status=1

@@ -86,14 +86,17 @@ struct enum_number {
   Enum& value;
 };
 
+template <class Inspector>
+concept of_caf = std::is_base_of_v<caf::serializer, Inspector> || std::is_base_of_v<caf::deserializer, Inspector>;
+
+template <class T, class Inspector>
+concept inspected_enum = of_caf<Inspector> && std::is_enum_v<T> && requires(Inspector& f, T& x) {
+  inspect(f, x);
+};
+
 template <class Inspector, class T>
 decltype(auto) field_of(T& x) {
-  constexpr bool is_of_caf =
-      std::is_base_of_v<caf::serializer, Inspector> || std::is_base_of_v<caf::deserializer, Inspector>;
-  if constexpr (requires(Inspector & f) {
-                  requires is_of_caf && std::is_enum_v<T>;
-                  inspect(f, x);
-                })
+  if constexpr (inspected_enum<T, Inspector>)
     return enum_number<T>{x};
   else
     return (x);
