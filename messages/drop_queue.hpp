@@ -55,7 +55,7 @@ public:
 
   /// Calls `free` now, or queues it if the slice is used up. `free` must own its part.
   template <class F>
-  static void drop(F free) {
+  static void drop(F free) { // NOLINT(performance-unnecessary-value-param)
     if (work_left_ > 0 || !active_->try_add(free))
       free();
   }

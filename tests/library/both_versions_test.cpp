@@ -6,7 +6,7 @@
 #include <unordered_map>
 
 #ifdef TROUPE_CAF_1
-#include <caf/telemetry/metric_registry.hpp>
+#include <caf/telemetry/metric_registry.hpp> // With a comment, script/tidy leaves an include in its place.
 #endif
 
 namespace troupe::library::both_versions_test {
@@ -267,7 +267,7 @@ struct holder {
 };
 
 TEST_CASE("With CAF 1.1, a replicated actor that stores an enum of CAF's own does not start") {
-  const auto check = []<class State>(State) {
+  const auto check = []<class State>(const State&) {
     if (is_caf_1)
       CHECK_THROWS_WITH_AS(replicated_machine<State>{}, doctest::Contains{"cannot store caf::exit_reason"},
                            std::invalid_argument);

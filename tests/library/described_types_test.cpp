@@ -37,7 +37,7 @@ struct holder {
 };
 
 template <class T>
-void check_comes_back(T sent) {
+void check_comes_back(T sent) { // NOLINT(performance-unnecessary-value-param)
   CHECK_NOTHROW(replicated_machine<holder<T>>{});
   CHECK((load_value<T>(bytes_of(sent)) == sent));
 #ifdef TROUPE_CAF_1

@@ -306,7 +306,7 @@ TEST_CASE("A field may be passed under a condition") {
         })
         == "accepted");
   // Both calls have the same type here, so only a trial finds the second.
-  const auto second_if = []<class Member, class Condition>(Member, Condition) {
+  const auto second_if = []<class Member, class Condition>(const Member&, Condition) {
     return verdict<twice<Member>>([](auto& f, auto& x) {
       f(x.first);
       return Condition{}(x.first) ? f(x.second) : caf::error{};
@@ -331,7 +331,7 @@ struct derived_from {
 };
 
 TEST_CASE("An inspect may rebuild a member from elements or large numbers, also between its calls") {
-  const auto rebuilt_by = []<class Source, class Rule>(Source, Rule) {
+  const auto rebuilt_by = []<class Source, class Rule>(const Source&, Rule) {
     return verdict<derived_from<Source, std::invoke_result_t<Rule, Source&>>>([](auto& f, auto& x) {
       auto failure = f(x.source);
       x.cache = Rule{}(x.source);

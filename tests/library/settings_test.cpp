@@ -113,6 +113,7 @@ TEST_CASE("Each setting serves at zero, one and its highest value, or is refused
   const auto all = all_extreme_settings();
   std::vector<std::string> results(all.size());
   std::vector<std::future<void>> runs;
+  runs.reserve(at_once);
   for (std::size_t first = 0; first < at_once; ++first)
     runs.push_back(std::async(std::launch::async, [&, first, addresses = free_addresses(2)] {
       for (auto at = first; at < all.size(); at += at_once)

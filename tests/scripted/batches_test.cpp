@@ -130,6 +130,7 @@ std::vector<std::vector<std::size_t>> sizes_of_batches(std::uint64_t seed) {
   journals all{{.seed = seed}};
   all.check_prefix(numbered(500), 500, std::nullopt);
   std::vector<std::vector<std::size_t>> sizes;
+  sizes.reserve(all.of.size());
   for (const auto& [id, own] : all.of)
     sizes.push_back(own.sizes);
   return sizes;

@@ -287,6 +287,7 @@ private:
 
   /// A field has no bytes if it is empty, or was appended since the save.
   template <bool IsTemporary, class T>
+  // NOLINTNEXTLINE(performance-unnecessary-value-param)
   void note_temporary([[maybe_unused]] T& x, [[maybe_unused]] std::string bytes) {
     if constexpr (IsTemporary)
       if (!bytes.empty())
