@@ -61,6 +61,8 @@ if(CAF_SERIES STREQUAL 1.1) # The system's own folders may have CAF 0.17.
   cmake_path(GET caf_core PARENT_PATH caf_folder)
   set(caf_cflags " -I${CAF_INCLUDE_DIR}")
   set(caf_libs " -L${caf_folder}")
+else()
+  set(caf_cflags " -D${definitions_for_caf}")
 endif()
 set(module_of_library troupe)
 set(module_of_stage troupe-stage)

@@ -11,7 +11,7 @@ target_include_directories(troupe_library SYSTEM INTERFACE $<BUILD_INTERFACE:${P
 # Troupe itself needs no CAF::io. Programs load its middleman for their own clients, as examples/locks does.
 target_link_libraries(troupe_library INTERFACE CAF::io spdlog::spdlog ISAL::isal URING::uring OpenSSL::SSL)
 target_compile_features(troupe_library INTERFACE cxx_std_23)
-target_compile_definitions(troupe_library INTERFACE CAF_ENABLE_TYPE_ID_CHECKS)
+target_compile_definitions(troupe_library INTERFACE CAF_ENABLE_TYPE_ID_CHECKS ${definitions_for_caf})
 add_library(troupe::troupe ALIAS troupe_library)
 
 add_library(troupe_stage_library STATIC $<TARGET_OBJECTS:troupe_stage> $<TARGET_OBJECTS:troupe_stage_reports>
