@@ -6,7 +6,6 @@
 #include "actors/applier/part_builder.hpp"
 #include "actors/applier/request_namer.hpp"
 #include "actors/shards/group/hosted_shard.hpp"
-#include "actors/shards/group/reply_table.hpp"
 #include "actors/shards/map/shard_view.hpp"
 #include "messages/machine_visit.hpp"
 #include "messages/view_holder.hpp"

@@ -12,6 +12,7 @@
 #include "messages/features.hpp"
 #include "messages/numbers.hpp"
 #include "messages/program_version.hpp"
+#include "messages/reply_table.hpp"
 #include "troupe/shard_map.hpp"
 
 #include <optional>
@@ -57,15 +58,7 @@ enum class verdict : char {
   reply_dropped = 3, ///< Its reply has not fitted the group's share.
   repeat = 4,        ///< It is a read whose reply no replica keeps. The sender submits it anew.
 };
-
-/// A node's router numbers its commands for each group.
-struct command_number {
-  peer_id node;
-  std::uint64_t start = 0; ///< Rises with each start of a node of that id, on any disk.
-  std::uint64_t number = 0;
-  std::uint64_t oldest = 0; ///< The sender needs no reply to a lower number, and never sends one again.
-  bool is_resent = false;
-};
+static_assert(static_cast<char>(verdict::reply_dropped) == reply_table::dropped);
 
 struct operation_header {
   operation_kind kind = operation_kind::client;

@@ -1,10 +1,10 @@
-#include "actors/shards/group/reply_table.hpp"
+#include "messages/reply_table.hpp"
 
 #include "troupe/entry.hpp"
 
 #include <utility>
 
-namespace troupe::sharding {
+namespace troupe {
 
 namespace {
 
@@ -13,7 +13,7 @@ std::size_t bytes_if_large(const std::string& reply) {
 }
 
 std::string dropped_reply() {
-  return std::string{static_cast<char>(verdict::reply_dropped)};
+  return std::string{reply_table::dropped};
 }
 
 // An assignment would keep the memory.
@@ -110,4 +110,4 @@ void reply_table::load(number_reader& in) {
   }
 }
 
-} // namespace troupe::sharding
+} // namespace troupe

@@ -2,20 +2,34 @@
 /// A data group's sessions: each node's next command number, and the replies that it may still lack.
 #pragma once
 
-#include "actors/shards/group/operations.hpp"
+#include "messages/numbers.hpp"
+#include "troupe/types.hpp"
 
 #include <chrono>
 #include <deque>
+#include <map>
+#include <optional>
 
-namespace troupe::sharding {
+namespace troupe {
+
+/// A node's router numbers its commands for each group.
+struct command_number {
+  peer_id node;
+  std::uint64_t start = 0; ///< Rises with each start of a node of that id, on any disk.
+  std::uint64_t number = 0;
+  std::uint64_t oldest = 0; ///< The sender needs no reply to a lower number, and never sends one again.
+  bool is_resent = false;
+};
 
 /// A sender need not be a replica, so the group keeps replies until a later command acknowledges them.
 /// For example, command 8 arrives with `oldest` 6. The group drops the replies up to 5, and can still repeat 6 and 7.
 ///
 /// Only the numbers are replicated state. So each replica bounds its large replies by itself, and keeps
-/// `verdict::reply_dropped` in place of one. That shows only if the reply is lost on its way, too.
+/// `dropped` in place of one. That shows only if the reply is lost on its way, too.
 class reply_table {
 public:
+  /// The only byte of a reply that was dropped.
+  static constexpr char dropped = 3;
   /// A reply up to this size is always kept. The sender's `group_session` bounds their number.
   static constexpr std::size_t small_bytes = 256;
   /// A node that has sent no command for so long has given up its last ones, or is gone.
@@ -64,4 +78,4 @@ private:
   std::map<peer_id, session> sessions_;
 };
 
-} // namespace troupe::sharding
+} // namespace troupe
