@@ -20,6 +20,15 @@ struct agenda_report {
   std::size_t effect_bytes = 0;
   std::vector<effect> oldest;
   std::map<peer_id, std::int64_t> silences = {}; ///< See `monitor_table::shortest_silences`.
+  monitor_table::session_changes sessions = {};  ///< Since the last report.
+};
+
+/// The handles of these sessions still run. A port sends this to its peer, and a follower to its leader.
+struct signs_of_life {
+  /// A handle whose session may have monitors pings every host so often.
+  static constexpr std::chrono::seconds interval{1};
+
+  std::vector<std::uint64_t> sessions;
 };
 
 /// From a leader to its courier: the effects that follow the earlier ones. None: the courier is to drop what it has.

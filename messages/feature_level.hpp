@@ -60,6 +60,7 @@ struct level_state {
 /// Requests that this level comes into force. The peer replies within `peer_options::client_deadline`.
 struct want_level {
   versioned_level level = 1;
+  bool only_waits = false; ///< It raises no level. It ends early unless that level is in force, or on its way.
 };
 
 /// The reply to `want_level`.

@@ -93,6 +93,7 @@ inline constexpr feature_level whole_stream_reads = 6;       // A stream's read 
 
 // Level 7, release 0.9.                                        Below this level:
 inline constexpr feature_level clock_offsets = 7;            // A `node` whose log began with elapsed time keeps that time.
+inline constexpr feature_level client_handles = 7;           // A handle from `connect` gets no session.
 inline constexpr feature_level user_kills = 7;               // CLIENT KILL USER cannot be sent through the log.
 
 } // namespace feature

@@ -1,5 +1,5 @@
 /// \file
-/// The seven meanings of a `forward`, and the ranges of its numbers. Both are part of the wire format.
+/// The eight meanings of a `forward`, and the ranges of its numbers. Both are part of the wire format.
 #pragma once
 
 #include "messages/single_entry.hpp"
@@ -44,13 +44,18 @@ struct progress_request {
 struct about_evaluation {
   std::string_view content;
 };
+/// Such a command whose content begins with `mark`. The varints of `signs_of_life` follow. It gets no reply.
+struct live_sessions {
+  static constexpr char mark = 's';
+  std::string_view ids;
+};
 /// Anything else: clients' commands or queries.
 struct batch {
   bool is_numbered = false; ///< It begins with the header of a node session.
 };
 
-using meaning =
-    std::variant<keep_alive, shard_status, change_of_members, index_request, progress_request, about_evaluation, batch>;
+using meaning = std::variant<keep_alive, shard_status, change_of_members, index_request, progress_request,
+                             about_evaluation, live_sessions, batch>;
 
 } // namespace forwarded
 
@@ -67,6 +72,8 @@ using meaning =
     const term_number term{in.take<std::uint64_t>()};
     return forwarded::index_request{in.complete() ? term : term_number{}};
   }
+  if (first.kind == entry_kind::no_op && first.content.starts_with(forwarded::live_sessions::mark))
+    return forwarded::live_sessions{first.content.substr(1)};
   if (first.kind == entry_kind::no_op && !first.content.empty())
     return forwarded::about_evaluation{first.content};
   if (first.kind == entry_kind::command && message.about.group == status_group)
@@ -93,6 +100,10 @@ using meaning =
 }
 [[nodiscard]] inline forward make_forward(const envelope& about, forwarded::about_evaluation news) {
   return {about, 0, operation::command, single_entry(entry_kind::no_op, news.content)};
+}
+[[nodiscard]] inline forward make_forward(const envelope& about, forwarded::live_sessions live) {
+  const auto content = forwarded::live_sessions::mark + std::string{live.ids};
+  return {about, 0, operation::command, single_entry(entry_kind::no_op, content)};
 }
 
 /// Returns the forward for `relay`, which passes it on to the leader. A forward has no term, so that field names it.

@@ -3,7 +3,7 @@
 ///
 ///     a request   00 ff ff fe | sender | the message
 ///     a notice    00 ff ff ff | sender | u8 reason | u64 silence | text
-///     sender      u64 node | u64 start | u64 actor
+///     sender      u64 node | u64 start | u64 actor, or u64 0 | u64 session | u64 actor
 ///
 /// No message begins with a zero byte, because no tag is empty.
 #pragma once

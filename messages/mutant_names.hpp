@@ -239,7 +239,13 @@
   each(W5, exit_not_resent) \
   each(W6, restart_keeps_monitors) \
   each(W7, silence_not_reported) \
-  each(W8, live_follower_as_silent)
+  each(W8, live_follower_as_silent) \
+  each(W9, snapshot_omits_replies) \
+  each(W10, command_opens_session) \
+  each(W11, monitored_session_expires) \
+  each(W12, resends_in_new_session) \
+  each(W13, ignores_signs_of_life) \
+  each(W14, silence_outlasts_leader)
 // clang-format on
 
 namespace troupe {

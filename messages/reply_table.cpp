@@ -2,78 +2,106 @@
 
 #include "troupe/entry.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace troupe {
 
 namespace {
 
-std::size_t bytes_if_large(const std::string& reply) {
-  return reply.size() > reply_table::small_bytes ? reply.size() : 0;
-}
-
-std::string dropped_reply() {
-  return std::string{reply_table::dropped};
+const std::string& dropped_reply() {
+  static const std::string only{reply_table::dropped};
+  return only;
 }
 
 // An assignment would keep the memory.
 void drop_reply(std::string& reply) {
-  dropped_reply().swap(reply);
+  std::string{dropped_reply()}.swap(reply);
 }
 
 } // namespace
+
+std::size_t reply_table::cost_of(const std::string& reply) const {
+  if (counts_ == counts::all)
+    return reply.size() + sizeof reply;
+  return reply.size() > small_bytes ? reply.size() : 0;
+}
+
+void reply_table::set_bytes(session& own, std::size_t bytes) {
+  bytes_ += bytes - std::exchange(own.bytes, bytes);
+}
 
 reply_table::ruling reply_table::admit(const command_number& by) {
   auto& own = sessions_[by.node];
   if (by.start < own.start)
     return {};
-  if (by.start > own.start)
+  if (by.start > own.start) {
+    set_bytes(own, 0);
     own = {by.start, 0, {}};
-  if (own.expired != 0) [[unlikely]]
-    own.replies.assign(std::exchange(own.expired, 0), dropped_reply());
+  }
+  if (own.expired != 0 && own.first < by.oldest) [[unlikely]] {
+    const auto acknowledged = std::min<std::uint64_t>(own.expired, by.oldest - own.first);
+    own.expired -= acknowledged;
+    own.first += acknowledged;
+  }
   for (; own.first < by.oldest && !own.replies.empty(); ++own.first) {
-    own.bytes -= bytes_if_large(own.replies.front());
+    set_bytes(own, own.bytes - cost_of(own.replies.front()));
     own.replies.pop_front();
   }
   own.idle_since.reset();
   own.first = std::max(own.first, by.oldest);
-  const auto next = own.first + own.replies.size();
+  const auto next = own.first + own.count();
   if (by.number < own.first || by.number > next)
     return {};
-  if (by.number < next)
-    return {.old_reply = &own.replies[by.number - own.first]};
-  return {.new_reply = &own.replies.emplace_back()};
+  if (by.number == next)
+    return {.new_reply = &own.replies.emplace_back()};
+  const auto first_kept = own.first + own.expired;
+  return {.old_reply = by.number < first_kept ? &dropped_reply() : &own.replies[by.number - first_kept]};
+}
+
+bool reply_table::is_next(const command_number& by) const {
+  const auto found = sessions_.find(by.node);
+  const auto next = found != sessions_.end() ? found->second.first + found->second.count() : 0;
+  return by.number == std::max(next, by.oldest);
 }
 
 void reply_table::bound_newest(const command_number& by, std::size_t most_bytes) {
   auto& own = sessions_.at(by.node);
-  auto& reply = own.replies.back();
-  if (own.bytes > 0 && bytes() + reply.size() > most_bytes)
-    drop_reply(reply);
-  own.bytes += bytes_if_large(reply);
+  if (own.bytes > 0 && bytes_ + own.replies.back().size() > most_bytes)
+    drop_reply(own.replies.back());
+  count_newest(by.node);
+}
+
+std::size_t reply_table::count_newest(peer_id sender) {
+  auto& own = sessions_.at(sender);
+  set_bytes(own, own.bytes + cost_of(own.replies.back()));
+  return own.bytes;
+}
+
+void reply_table::drop_replies(peer_id sender) {
+  if (const auto found = sessions_.find(sender); found != sessions_.end()) {
+    found->second.expired += std::exchange(found->second.replies, {}).size();
+    set_bytes(found->second, 0);
+  }
+}
+
+void reply_table::erase(peer_id sender) {
+  if (const auto ended = sessions_.extract(sender))
+    set_bytes(ended.mapped(), 0);
 }
 
 void reply_table::expire(instant now) {
   for (auto& [node, each] : sessions_) {
     each.idle_since = each.idle_since.value_or(now);
-    if (!each.replies.empty() && now - *each.idle_since >= small_reply_timeout) {
-      each.expired = std::exchange(each.replies, {}).size();
-      each.bytes = 0;
-    }
+    if (!each.replies.empty() && now - *each.idle_since >= small_reply_timeout)
+      drop_replies(node);
     if (each.bytes == 0 || now - *each.idle_since < timeout)
       continue;
     for (auto& reply : each.replies)
-      if (bytes_if_large(reply) > 0)
+      if (cost_of(reply) > 0)
         drop_reply(reply);
-    each.bytes = 0;
+    set_bytes(each, 0);
   }
-}
-
-std::size_t reply_table::bytes() const {
-  std::size_t sum = 0;
-  for (const auto& [node, each] : sessions_)
-    sum += each.bytes;
-  return sum;
 }
 
 reply_table reply_table::without_replies() const {
@@ -106,7 +134,10 @@ void reply_table::load(number_reader& in) {
     auto& each = sessions_[in.next<peer_id>()];
     in.take(each.start, each.first);
     for (auto replies = in.count(); replies > 0; --replies)
-      each.bytes += bytes_if_large(each.replies.emplace_back(in.bytes()));
+      if (const auto reply = in.bytes(); each.replies.empty() && reply == dropped_reply())
+        ++each.expired;
+      else
+        set_bytes(each, each.bytes + cost_of(each.replies.emplace_back(reply)));
   }
 }
 

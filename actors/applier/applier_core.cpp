@@ -408,8 +408,11 @@ std::shared_ptr<const agenda_report> applier_core::report_agenda() const {
     return nullptr;
   const auto& all = agenda_->effects();
   const auto end = all.begin() + static_cast<std::ptrdiff_t>(std::min(all.size(), agenda_report::most_effects));
-  return std::make_shared<agenda_report>(agenda_report{
-      agenda_->next_due(), agenda_->effect_bytes(), {all.begin(), end}, agenda_->monitors().shortest_silences()});
+  return std::make_shared<agenda_report>(agenda_report{agenda_->next_due(),
+                                                       agenda_->effect_bytes(),
+                                                       {all.begin(), end},
+                                                       agenda_->monitors().shortest_silences(),
+                                                       agenda_->monitors().take_session_changes()});
 }
 
 // -- queries ---------------------------------------------------------------------------------------------------------

@@ -244,6 +244,8 @@ void peer_core::handle(const forward& request) {
     return note_contact(from);
   if (const auto* news = std::get_if<forwarded::about_evaluation>(&meaning))
     return receive_about_evaluation(request.about, news->content);
+  if (const auto* live = std::get_if<forwarded::live_sessions>(&meaning))
+    return agenda_.handle(*live);
   const awaiting who{others_.at(from), request.number, request.block.count, {state_.group, state_.self, from, {}}};
   if (const auto* change = std::get_if<forwarded::change_of_members>(&meaning))
     return answer_change(who, change->request);
@@ -346,7 +348,8 @@ void peer_core::pass_on(const pending_changes::output& out) {
 // -- the feature level -----------------------------------------------------------------------------------------------
 
 void peer_core::handle(level_asked asked) {
-  run_levels(level_event::request{asked.asker, asked.level, peer_.now + state_.options.client_deadline});
+  const auto deadline = peer_.now + state_.options.client_deadline;
+  run_levels(level_event::request{asked.asker, asked.level, deadline, asked.only_waits});
 }
 
 void peer_core::tick_levels() {
@@ -358,11 +361,11 @@ void peer_core::tick_levels() {
 // a term it cannot wait for that. A second `level` entry does no harm.
 level_agreement::context peer_core::level_context() const {
   using phase = level_agreement::context::phase;
-  const bool is_ready = raft_.is_leader() && !raft_.leadership()->log().holds_configuration()
-      && (!state_.options.term_start_no_op || state_.log.has({state_.term(), feed_.applied_index()}));
+  const bool has_term = !state_.options.term_start_no_op || state_.log.has({state_.term(), feed_.applied_index()});
+  const bool is_ready = raft_.is_leader() && !raft_.leadership()->log().holds_configuration() && has_term;
   const auto running = raft_.has_begun() ? phase::running : phase::waiting;
   return {state_.history.latest(), raft_.is_stopped() ? phase::stopped : running, state_.leader,
-          is_ready ? state_.term() : term_number{}};
+          is_ready ? state_.term() : term_number{}, state_.leader != nobody && has_term};
 }
 
 void peer_core::pass_on(const level_agreement::output& out) {

@@ -58,6 +58,7 @@ struct transfer_asked {
 struct level_asked {
   std::uint64_t asker;
   feature_level level;
+  bool only_waits = false;
 };
 
 /// `who` receives the replies of a submitted query. See `answer_queries::is_barrier`.
@@ -166,6 +167,7 @@ private:
   void note_evaluation(const evaluation_report& report);
   void handle(courier_ready event) { agenda_.handle(event); }
   void handle(effect_done done) { agenda_.handle(done); }
+  void handle(const signs_of_life& signs) { agenda_.handle(signs); }
 
   void handle(const take_snapshot& offer);
   void handle(const ask_read_index& request);

@@ -14,6 +14,9 @@ namespace troupe {
 /// Its first notice ends the monitors of the node's earlier starts.
 class sender_watch {
 public:
+  /// Of an exit's reason.
+  static constexpr std::size_t most_text_bytes = 200;
+
   explicit sender_watch(const sender_id& host) : last_{host} {
     if (!TROUPE_MUTANT(restart_keeps_monitors))
       unsent_.push_back(encode(down_notice{down_reason::node_restarted, host}));
@@ -50,7 +53,6 @@ public:
   }
 
 private:
-  static constexpr std::size_t most_text_bytes = 200;
   static constexpr std::size_t most_under_way = 4096;
 
   sender_id last_;

@@ -10,6 +10,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,6 +18,8 @@
 #include <utility>
 
 namespace troupe {
+
+class client_sessions;
 
 /// A message for the outside, emitted by a committed command.
 struct effect {
@@ -65,11 +68,17 @@ public:
   [[nodiscard]] monitor_table& monitors() { return monitors_; }
   [[nodiscard]] const monitor_table& monitors() const { return monitors_; }
 
+  /// Returns the sessions of a replicated actor's clients. The first call changes `encode`, and needs feature level 7.
+  [[nodiscard]] client_sessions& sessions();
+  /// Null before that call.
+  [[nodiscard]] const client_sessions* sessions_if_any() const { return sessions_.table.get(); }
+
   /// The node stores the floor itself, so `encode` and `checksum` leave it out.
   void set_id_floor(std::uint64_t floor) { id_floor_ = floor; }
-  /// Moves the time forward to `time`.
+  /// Moves the time forward to `time`. Idle sessions end.
   void advance_to(std::int64_t time);
   /// Removes the first timer that is due, and returns its command. Timers with equal times go by name.
+  /// After a restore, the command that ends all sessions comes first.
   [[nodiscard]] std::optional<std::string> take_due();
   [[nodiscard]] std::optional<std::int64_t> next_due() const;
   /// Drops all effects up to `id`.
@@ -77,13 +86,27 @@ public:
   [[nodiscard]] std::size_t effect_bytes() const { return effect_bytes_; }
 
   /// Returns the agenda as bytes, which are never empty.
-  [[nodiscard]] std::string encode() const;
+  [[nodiscard]] std::string encode() const { return encode(true); }
   [[nodiscard]] static std::optional<agenda> decode(std::string_view bytes);
-  /// Returns 0 until it has a timer, a monitor or a first effect. So adding an agenda changes no state hash.
+  /// Returns 0 until it has a timer, a monitor, sessions or a first effect.
+  /// So adding an agenda changes no state hash.
   [[nodiscard]] std::uint32_t checksum() const;
 
 private:
+  /// Copies its table as a value.
+  struct owned_sessions {
+    owned_sessions();
+    owned_sessions(const owned_sessions& other);
+    owned_sessions(owned_sessions&& other) noexcept;
+    owned_sessions& operator=(owned_sessions other) noexcept;
+    ~owned_sessions();
+
+    std::unique_ptr<client_sessions> table;
+  };
+
   void add_effect(std::uint64_t id, std::string content);
+  [[nodiscard]] bool are_sessions_outdated() const;
+  [[nodiscard]] std::string encode(bool has_replies) const;
 
   std::int64_t now_ = 0;
   std::uint64_t last_effect_ = 0;
@@ -93,6 +116,7 @@ private:
   std::map<std::string, timer, std::less<>> timers_;
   std::set<std::pair<std::int64_t, std::string>> by_due_;
   monitor_table monitors_;
+  owned_sessions sessions_;
 };
 
 } // namespace troupe

@@ -87,7 +87,8 @@ public:
 
   /// Sets the monitor `name` on the sender of this request, or replaces it. The handler of `monitor_down` runs once
   /// when that actor exits, or when its node restarts or is silent for `silence`, at least the longest election
-  /// timeout. Returns an error, and changes nothing, without a sender, below feature level 3, or at 100,000 monitors.
+  /// timeout. A handle from `connect` takes the place of that node, and gets two seconds more than that timeout.
+  /// Returns an error, and changes nothing, without a sender, below feature level 3, or at 100,000 monitors.
   template <class Rep, class Period>
   [[nodiscard]] caf::error monitor(const std::string& name, std::chrono::duration<Rep, Period> silence) {
     static_assert(typed_parts::timers_of<State>::type::template has<monitor_down>,

@@ -32,6 +32,11 @@ struct tagged_bytes {
   bool is_read = false;
 };
 
+/// Returns the bytes before the fields.
+[[nodiscard]] inline std::string tag_bytes(std::string_view name, operation what) {
+  return std::string{static_cast<char>(name.size() | (what == operation::query ? read_bit : 0))}.append(name);
+}
+
 [[nodiscard]] inline tagged_bytes split_tag(std::string_view content) {
   if (content.empty())
     return {};
@@ -79,9 +84,7 @@ struct tags {
   /// Appends the bytes of a message whose type is in the list.
   template <class Message>
   static void save(const Message& message, std::string& out, operation what = operation::command) {
-    constexpr auto name = name_of<Message>();
-    out.push_back(static_cast<char>(name.size() | (what == operation::query ? typed_parts::read_bit : 0)));
-    out += name;
+    out += typed_parts::tag_bytes(name_of<Message>(), what);
     typed_parts::save_value(message, out);
   }
 

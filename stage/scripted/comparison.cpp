@@ -1,6 +1,7 @@
 #include "stage/scripted/comparison.hpp"
 
 #include "messages/monitor_commands.hpp"
+#include "messages/session_commands.hpp"
 #include "messages/text.hpp"
 #include "stage/report/transcript.hpp"
 #include "troupe/agenda.hpp"
@@ -27,13 +28,19 @@ std::size_t hash_of_timers(const agenda& of) {
   return std::hash<std::string>{}(all);
 }
 
+/// Returns a replicated actor's command without its sender or session.
+std::string_view message_in(std::string_view content) {
+  if (const auto of_session = decode_session_command(content))
+    return of_session->step == session_step::command ? of_session->content : std::string_view{};
+  static_cast<void>(strip_sender(content));
+  return content;
+}
+
 /// Names a replicated actor's message by its tag.
 std::string name_of_command(const state_machine& machine, const command& what) {
   auto content = what.content;
-  if (dynamic_cast<const typed_parts::typed_machine*>(&machine) != nullptr) {
-    static_cast<void>(strip_sender(content));
-    content = typed_parts::split_tag(content).tag;
-  }
+  if (dynamic_cast<const typed_parts::typed_machine*>(&machine) != nullptr)
+    content = typed_parts::split_tag(message_in(content)).tag;
   return (what.is_timer ? "the timer's command \"" : "the command \"") + one_line(std::string{content}) + "\" at index "
       + text(what.index);
 }
@@ -45,8 +52,7 @@ std::optional<std::string> loss_after(const state_machine& machine, const agenda
   const auto* typed = dynamic_cast<const typed_parts::typed_machine*>(&machine);
   if (typed == nullptr)
     return std::nullopt;
-  static_cast<void>(strip_sender(content));
-  if (auto loss = typed->find_loss(split_tag(content), tag_kind::logged))
+  if (auto loss = typed->find_loss(split_tag(message_in(content)), tag_kind::logged))
     return loss;
   for (const auto& [name, each] : its_agenda->timers())
     if (auto loss = typed->find_loss(split_tag(each.command), tag_kind::logged))

@@ -4,6 +4,7 @@
 
 #include "stage/scripted/clients.hpp"
 #include "stage/scripted/comparison.hpp"
+#include "stage/scripted/handles.hpp"
 #include "troupe/scripted_cluster.hpp"
 
 #include <array>
@@ -44,6 +45,10 @@ public:
   [[nodiscard]] std::shared_ptr<const scripted_call> call_port(peer_id at, operation what, std::string content);
   [[nodiscard]] std::shared_ptr<const scripted_call> call_service(peer_id at, caf::message request);
 
+  [[nodiscard]] client_id add_handle(duration timeout);
+  /// Throws `std::logic_error` for a client that is unknown, closed or crashed.
+  [[nodiscard]] scripted_handle& handle_of(client_id client);
+
   /// The quality of all ways, those of clients included.
   [[nodiscard]] const way_quality& quality() const { return clients_.quality; }
   void set_quality(const way_quality& next) { network_.set_quality(clients_.quality = next); }
@@ -75,6 +80,7 @@ private:
   script_recorder recorder_{*this};
   scripted_clients clients_;
   std::map<peer_id, host> hosts_; ///< Of the running peers.
+  std::deque<scripted_handle> handles_;
   std::uint64_t starts_ = 0;
   std::map<log_index, std::string> commands_;
   replica_comparison comparison_;

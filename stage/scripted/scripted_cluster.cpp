@@ -177,6 +177,43 @@ std::shared_ptr<const scripted_call> scripted_cluster::begin_asking(peer_id at, 
   return call;
 }
 
+client_id scripted_cluster::add_client(duration timeout) {
+  require_argument(timeout > duration::zero(), "a client's timeout must be positive");
+  client_id made{};
+  impl_->run([&] { made = impl_->add_handle(timeout); });
+  return made;
+}
+
+std::shared_ptr<const scripted_call> scripted_cluster::begin_at_client(std::string content, client_id client) {
+  std::shared_ptr<const scripted_call> call;
+  impl_->run([&] { call = impl_->handle_of(client).call(std::move(content)); });
+  return call;
+}
+
+// The handle ends each request by its timeout.
+outcome scripted_cluster::execute_at_client(std::string content, client_id client) {
+  const pending_reply<outcome> reply{begin_at_client(std::move(content), client), outcome_in};
+  while (!run_until([&] { return reply.is_ready(); }, std::chrono::minutes{1})) {
+  }
+  return reply.get();
+}
+
+void scripted_cluster::disconnect(client_id client, peer_id host) {
+  impl_->run([&] { impl_->handle_of(client).cut(impl_->node_of(host).id(), true); });
+}
+
+void scripted_cluster::reconnect(client_id client, peer_id host) {
+  impl_->run([&] { impl_->handle_of(client).cut(impl_->node_of(host).id(), false); });
+}
+
+void scripted_cluster::crash(client_id client) {
+  impl_->handle_of(client).crash();
+}
+
+void scripted_cluster::close(client_id client) {
+  impl_->run([&] { impl_->handle_of(client).close(); });
+}
+
 void scripted_cluster::disconnect(peer_id id) {
   impl_->run([&] { impl_->disconnect(impl_->server_of(id)); });
   impl_->recorder().note_fault(id, "is disconnected", true);

@@ -18,6 +18,7 @@
 #include "tests/mutants/thin_follower.hpp"
 #include "tests/mutants/unawaited_replica.hpp"
 #include "tests/persistence/shared_log_story.hpp"
+#include "tests/scripted/handle_story.hpp"
 #include "tests/scripted/slow_counter.hpp"
 #include "tests/scripted/slow_services.hpp"
 
@@ -254,6 +255,11 @@ run_result play_with(mutant meant, std::uint64_t seed) {
   if (needs_services(meant)) {
     run_result result;
     result.violation = play_slow_services(seed);
+    return result;
+  }
+  if (meant >= mutant::W9 && meant <= mutant::W14) {
+    run_result result;
+    result.violation = handle_story::play(seed);
     return result;
   }
   if (needs_shared_log(meant)) {

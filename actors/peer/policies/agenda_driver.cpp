@@ -2,6 +2,7 @@
 
 #include "messages/monitor_commands.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/numbers.hpp"
 
 namespace troupe {
 
@@ -10,6 +11,24 @@ void agenda_driver::handle(const applied& report) {
     return;
   report_ = report.agenda;
   peer_.has_too_many_effects = report_->effect_bytes >= peer_.state.options.effect_bytes;
+  clients_.handle(report_->sessions, peer_.now);
+}
+
+void agenda_driver::handle(const signs_of_life& signs) {
+  const auto& state = peer_.state;
+  if (state.leader == nobody || state.leader == state.self)
+    return clients_.handle(signs, peer_.now);
+  std::string ids;
+  for (const auto each : signs.sessions)
+    put_numbers(ids, each);
+  peer_.emit(make_forward({state.group, state.self, state.leader, {}}, forwarded::live_sessions{ids}));
+}
+
+void agenda_driver::handle(forwarded::live_sessions live) {
+  signs_of_life signs;
+  for (number_reader in{live.ids}; !in.rest().empty();)
+    signs.sessions.push_back(in.next());
+  clients_.handle(signs, peer_.now);
 }
 
 std::optional<entry_block> agenda_driver::advance_with_report() {
@@ -17,9 +36,16 @@ std::optional<entry_block> agenda_driver::advance_with_report() {
   if (term_ != term_number{} && has_courier_)
     hand_out_effects();
   silent_.clear();
-  if (term_ != term_number{} && !peer_.has_too_many_effects)
+  const bool watches = term_ != term_number{} && !peer_.has_too_many_effects;
+  if (watches) {
     silent_ = silences_.step(report_->silences, peer_);
-  if (!may_propose() || peer_.now < retries_at_ || !wants_entry())
+    clients_.note_step(peer_.now);
+  }
+  if (!may_propose() || peer_.now < retries_at_)
+    return std::nullopt;
+  if (watches)
+    silent_.append_range(clients_.take_overdue(peer_.now));
+  if (!wants_entry())
     return std::nullopt;
   entry_block_builder entries;
   if (done_ > 0)
@@ -47,6 +73,7 @@ void agenda_driver::follow_leadership() {
   proposed_ = {};
   retries_at_ = {};
   silences_ = {};
+  clients_.restart();
 }
 
 void agenda_driver::hand_out_effects() {
@@ -78,7 +105,7 @@ void agenda_driver::note_proposed(bool is_accepted) {
 }
 
 instant agenda_driver::deadline_with_report() const {
-  const bool watches = term_ != term_number{} && !report_->silences.empty();
+  const bool watches = term_ != term_number{} && (!report_->silences.empty() || !clients_.empty());
   return std::min(next_entry_at(), watches ? peer_.now + peer_.state.options.times.heartbeat : instant::max());
 }
 

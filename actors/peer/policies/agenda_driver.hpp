@@ -3,7 +3,9 @@
 #pragma once
 
 #include "actors/peer/peer_context.hpp"
+#include "actors/peer/policies/client_silences.hpp"
 #include "actors/peer/policies/silence_watch.hpp"
+#include "messages/forwards.hpp"
 
 namespace troupe {
 
@@ -19,6 +21,8 @@ public:
   void handle(const applied& report);
   void handle(courier_ready) { has_courier_ = true; }
   void handle(effect_done done) { done_ = std::max(done_, done.id); }
+  void handle(const signs_of_life& signs);
+  void handle(forwarded::live_sessions live);
 
   /// Called at the end of each step. Returns entries to propose. The caller then calls `note_proposed`.
   [[nodiscard]] std::optional<entry_block> advance() { return report_ ? advance_with_report() : std::nullopt; }
@@ -44,6 +48,7 @@ private:
   log_index proposed_;       ///< The last entry of this class in this term.
   instant retries_at_{};
   silence_watch silences_;
+  client_silences clients_{peer_.state.options};
   std::vector<down_notice> silent_; ///< As of this step.
 };
 

@@ -115,7 +115,8 @@ versioned_level level_agreement::lowest(const membership& members, versioned_lev
 versioned_level level_agreement::next_promise(const membership& members) const {
   auto wanted = higher_of(wanted_, founding_);
   for (const auto& each : requests_)
-    wanted = higher_of(wanted, each.level);
+    if (!each.only_waits)
+      wanted = higher_of(wanted, each.level);
   return higher_of(to_copy_, lower_of(wanted, lowest(members, supported_now_in)));
 }
 
@@ -141,6 +142,11 @@ std::optional<level_outcome> level_agreement::outcome_of(const level_event::requ
     if (const auto report = member.is_invited() ? std::nullopt : report_of(id, member);
         report && report->is_connected && !covers(report->levels.supported, request.level))
       return too_low(id, report->levels.supported);
+  const auto pursued = higher_of(higher_of(wanted_, founding_), higher_of(promising_, to_copy_));
+  if (request.only_waits && peer.is_up_to_date && !covers(pursued, request.level))
+    return prevented_by(self_,
+                        "is at feature level " + std::to_string(state_.in_force) + "; set max_feature_level to "
+                            + std::to_string(level_in(request.level)) + " on one host");
   return now < request.deadline ? std::nullopt : std::optional{why_late(request.level, peer)};
 }
 

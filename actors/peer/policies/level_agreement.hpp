@@ -29,6 +29,7 @@ struct request {
   std::uint64_t asker = 0;
   versioned_level level = 1;
   instant deadline;
+  bool only_waits = false;
 };
 
 } // namespace level_event
@@ -49,6 +50,7 @@ public:
     peer_id leader = {};
     /// The term in which this peer leads and has applied all earlier entries, or 0.
     term_number leading_term = {};
+    bool is_up_to_date = false; ///< This peer has applied all entries before its leader's term.
   };
 
   struct output {

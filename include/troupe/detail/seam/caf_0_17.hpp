@@ -32,6 +32,15 @@ template <class Message, class Other>
 inline constexpr bool is_taken_for = caf::type_nr<Other>::value != 0
     && caf::type_nr<Other>::value == caf::type_nr<Message>::value && !caf::is_atom_constant<Other>::value;
 
+/// The message and the reply in a typed actor's signature. The reply may be `void`.
+template <class Signature>
+struct signature_parts;
+template <class Message, class Reply>
+struct signature_parts<caf::typed_mpi<caf::detail::type_list<Message>, caf::output_tuple<Reply>>> {
+  using message = Message;
+  using reply = Reply;
+};
+
 template <class T>
 inline constexpr bool is_annotation = caf::meta::is_annotation<T>::value;
 template <class T, bool Saves>
@@ -129,6 +138,17 @@ inline error_parts parts_of(const caf::error& error, std::span<const error_enum>
 
 inline caf::error error_from(error_parts parts, std::span<const error_enum> /*known*/ = {}) {
   return {parts.code, parts.category, parts.words.empty() ? caf::message{} : caf::make_message(std::move(parts.words))};
+}
+
+/// Returns an error as bytes for another process with the same version of CAF. `unpack_error` returns it there.
+inline std::string pack_error(const caf::error& error) {
+  auto parts = parts_of(error);
+  return compat::to_bytes(parts.code, parts.category, parts.words);
+}
+inline caf::error unpack_error(std::string_view bytes) {
+  error_parts parts{};
+  return compat::from_bytes(bytes, parts.code, parts.category, parts.words) ? error_from(std::move(parts))
+                                                                            : caf::error{};
 }
 
 } // namespace seam

@@ -71,6 +71,14 @@ template <class Message, class Other>
 inline constexpr bool is_taken_for =
     std::is_same_v<caf::detail::squash_if_int_t<Message>, caf::detail::squash_if_int_t<Other>>;
 
+template <class Signature>
+struct signature_parts;
+template <class Message, class Reply>
+struct signature_parts<caf::result<Reply>(Message)> {
+  using message = Message;
+  using reply = Reply;
+};
+
 template <class T>
 inline constexpr bool is_annotation = false;
 template <class T, bool Saves>
@@ -237,6 +245,14 @@ inline caf::error error_from(error_parts parts, std::span<const error_enum> know
     if (each.category == parts.category)
       return each.make(parts.code, context);
   return caf::make_error(caf::sec::runtime_error, std::move(parts.words), category, parts.code);
+}
+
+inline std::string pack_error(caf::error error) {
+  return compat::to_bytes(error);
+}
+inline caf::error unpack_error(std::string_view bytes) {
+  caf::error error;
+  return compat::from_bytes(bytes, error) ? error : caf::error{};
 }
 
 /// Whether the enum `T` has an `inspect` by `compat::converted`, and `Inspector` stores it.

@@ -1,0 +1,334 @@
+#include "actors/connect/handle_core.hpp"
+
+#include "messages/mutant_names.hpp"
+#include "messages/numbers.hpp"
+
+#include <chrono>
+
+namespace troupe {
+
+namespace {
+
+using entry_fate = handle_entry::fate;
+
+bool is_verdict(const host_answer& answer, session_verdict which) {
+  return !answer.refused && answer.content.starts_with(static_cast<char>(which));
+}
+
+/// Returns whether a resend would be refused again. A `not_ready` without a cause is a read's deadline.
+bool is_lasting(const host_answer& answer) {
+  return answer.refused == refusal::too_large || (answer.refused == refusal::not_ready && !answer.content.empty());
+}
+
+} // namespace
+
+// -- requests --------------------------------------------------------------------------------------------------------
+
+void handle_core::handle(handle_event::request&& request) {
+  handle_entry entry{session_step::command, request.waiter, request.actor, std::move(request.content), now_};
+  if (count_waiting() >= most_waiting)
+    return finish(entry, entry_fate::skipped,
+                  {refusal::busy, std::to_string(most_waiting) + " requests wait at this handle: nothing was done"});
+  arrivals_.push_back({std::move(entry), request.signature});
+}
+
+void handle_core::handle(handle_event::actor_exited&& exit) {
+  arrivals_.push_back({{session_step::exit, 0, exit.actor, std::move(exit.reason), now_}, std::nullopt});
+}
+
+void handle_core::sort_arrivals() {
+  for (; !arrivals_.empty(); arrivals_.pop_front()) {
+    auto& entry = arrivals_.front().entry;
+    if (has_status_)
+      sort(std::move(arrivals_.front()));
+    else if (hosts_.are_all_foreign())
+      finish(entry, entry_fate::skipped, {refusal::not_ready, "nothing was done: " + hosts_.describe()});
+    else if (entry.waiter == 0 || now_ - entry.since >= timeout_)
+      finish(entry, entry_fate::skipped, overdue_outcome(entry));
+    else
+      return;
+  }
+}
+
+void handle_core::sort(unsorted next) {
+  auto& [entry, signature] = next;
+  if (entry.step == session_step::exit) {
+    if (last_commands_.erase(entry.actor) > 0 && has_monitors_)
+      commands_.add(std::move(entry));
+    return;
+  }
+  if (signature && tags_.at(*signature).empty())
+    return finish(entry, entry_fate::skipped,
+                  {refusal::not_ready, "no host's program has " + signatures_[*signature] + ": nothing was done"});
+  if (signature)
+    entry.content.insert(0, tags_[*signature]);
+  if (!is_read_message(entry.content)) {
+    auto& last = last_commands_[entry.actor];
+    last = commands_.add(std::move(entry));
+    return;
+  }
+  entry.step = session_step::read;
+  const auto last = last_commands_.find(entry.actor);
+  held_reads_.emplace(last != last_commands_.end() ? last->second : 0, std::move(entry));
+}
+
+void handle_core::release_reads() {
+  for (const auto awaited = commands_.first_awaited(); !held_reads_.empty() && held_reads_.begin()->first < awaited;) {
+    auto entry = std::move(held_reads_.extract(held_reads_.begin()).mapped());
+    entry.since = std::max(entry.since, commands_.progress_at);
+    reads_.add(std::move(entry));
+  }
+}
+
+void handle_core::finish(handle_entry& entry, entry_fate end, outcome how) {
+  if (entry.waiter != 0)
+    out_.replies.emplace_back(entry.waiter, std::move(how));
+  sent_bytes_ -= entry.sent_bytes;
+  entry = {.end = end};
+}
+
+outcome handle_core::outcome_of(const handle_entry& entry, refusal why, std::string_view cause) const {
+  if (entry.copies == 0 || entry.step == session_step::read)
+    return {why, std::string{cause}};
+  return {refusal::uncertain, std::string{in_words(refusal::uncertain)} + ". " + hosts_.describe()};
+}
+
+outcome handle_core::overdue_outcome(const handle_entry& entry) const {
+  if (hindrance_.refused == refusal::busy)
+    return outcome_of(entry, refusal::busy, hindrance_.answer);
+  return outcome_of(entry, refusal::no_leader, "no host has served it in time: nothing was done. " + hosts_.describe());
+}
+
+void handle_core::end_overdue() {
+  bool has_ended_sent = false;
+  for (auto* line : {&commands_, &reads_}) {
+    for (auto number = line->first_awaited(); number < line->end(); number = line->first_awaited()) {
+      auto& entry = line->at(number);
+      if (now_ - std::max(entry.since, line->progress_at) < timeout_)
+        break;
+      has_ended_sent = has_ended_sent || entry.sent_bytes > 0;
+      finish(entry, entry_fate::skipped, overdue_outcome(entry));
+    }
+    line->trim();
+  }
+  if (has_ended_sent) {
+    hosts_.move_on();
+    begin_attempt();
+  }
+}
+
+// Without a session there is no monitor to end, and nothing to close.
+void handle_core::close_if_done() {
+  for (; session_ == 0 && commands_.size() > 0 && commands_.at(commands_.first()).waiter == 0; commands_.trim())
+    commands_.at(commands_.first()).end = entry_fate::skipped;
+  if (!is_released_ || count_waiting() > commands_.size() || commands_.first_awaited() < commands_.end())
+    return;
+  if (!ends_at_ && session_ != 0) {
+    ends_at_ = now_ + std::chrono::seconds{2};
+    commands_.add({session_step::close, 0, 0, "its handle has ended"});
+  }
+  out_.has_ended = commands_.size() == 0 || now_ >= ends_at_;
+}
+
+// -- answers ---------------------------------------------------------------------------------------------------------
+
+void handle_core::handle(handle_event::disconnected&& event) {
+  hosts_.note_disconnected(event.host, std::move(event.why));
+  if (target_ == event.host)
+    begin_attempt();
+}
+
+void handle_core::handle(handle_event::ping_rejected event) {
+  hosts_.note_foreign(event.host, "it is no replicated actor of release 0.9 or later, and feature level 7 is needed");
+}
+
+void handle_core::handle(handle_event::received event) {
+  hosts_.note_received(event.host, now_);
+  const auto message = decode_handle_message(event.bytes);
+  if (const auto* status = std::get_if<host_status>(&message))
+    receive(event.host, *status);
+  else if (const auto* answers = std::get_if<std::vector<host_answer>>(&message))
+    for (const auto& each : *answers)
+      receive(each);
+  commands_.trim();
+  reads_.trim();
+}
+
+void handle_core::receive(std::size_t host, const host_status& status) {
+  if (!hosts_.has_replied(host)) {
+    if (status.tags.size() != tags_.size())
+      return;
+    if (!tags_.empty() && std::ranges::all_of(status.tags, &std::string_view::empty))
+      return hosts_.note_foreign(host, "its replicated actor has none of this handle's requests");
+    for (std::size_t i = 0; i < tags_.size(); ++i)
+      if (!status.tags[i].empty())
+        tags_[i] = status.tags[i];
+  }
+  hosts_.note_status(host, status.has_leader);
+  has_status_ = true;
+  has_monitors_ = has_monitors_ || status.has_monitors;
+}
+
+// An answer to any copy ends its request. A refusal describes one copy, so only the present attempt acts on it.
+void handle_core::receive(const host_answer& answer) {
+  const bool is_present = answer.to.attempt == attempt_;
+  if (is_present && unanswered_ > 0)
+    --unanswered_;
+  if (answer.to.step == session_step::open)
+    return receive_session(answer);
+  auto& line = answer.to.step == session_step::read ? reads_ : commands_;
+  auto* entry = line.find(answer.to.number);
+  if (entry == nullptr)
+    return;
+  const bool is_unknown = is_verdict(answer, session_verdict::unknown_session);
+  if (!answer.refused && !is_unknown && !is_verdict(answer, session_verdict::out_of_sequence)) {
+    line.progress_at = now_;
+    next_pause_ = {};
+    hindrance_ = {refusal::no_leader, {}};
+    if (is_verdict(answer, session_verdict::reply_dropped))
+      return finish(*entry, entry_fate::executed, {refusal::uncertain, "it has run, but its reply is lost"});
+    return finish(*entry, entry_fate::executed, {std::nullopt, std::string{answer.content}});
+  }
+  if (answer.refused != refusal::uncertain && entry->copies > 0)
+    --entry->copies;
+  if (!is_present)
+    return;
+  sent_bytes_ -= std::exchange(entry->sent_bytes, 0);
+  is_session_over_ = is_session_over_ || is_unknown;
+  if (is_lasting(answer)) {
+    line.progress_at = now_;
+    finish(*entry, entry_fate::skipped, outcome_of(*entry, *answer.refused, answer.content));
+  } else if (answer.refused) {
+    note_failure(*answer.refused, answer.content);
+  } else {
+    has_failed_ = true;
+  }
+}
+
+void handle_core::receive_session(const host_answer& answer) {
+  const bool is_full = is_verdict(answer, session_verdict::table_full);
+  if (session_ != 0)
+    return;
+  if (!answer.refused && !is_full) {
+    number_reader in{answer.content};
+    static_cast<void>(in.next());
+    session_ = in.next();
+  } else if (answer.to.attempt != attempt_) {
+    return;
+  } else if (is_full || is_lasting(answer)) {
+    const auto how = is_full ? outcome{refusal::busy,
+                                       "the cluster has too many clients: nothing was done. Each client "
+                                       "should keep one handle, and end it before it exits"}
+                             : outcome{answer.refused, std::string{answer.content}};
+    for (auto number = commands_.first(); number < commands_.end(); ++number)
+      finish(commands_.at(number), entry_fate::skipped, how);
+    is_opening_ = false;
+  } else {
+    note_failure(*answer.refused, answer.content);
+  }
+}
+
+// A busy host is no worse than the others, since they all wait for one leader.
+void handle_core::note_failure(refusal why, std::string_view cause) {
+  hindrance_ = {why, std::string{cause}};
+  if (!std::exchange(has_failed_, true) && why != refusal::busy)
+    wants_other_host_ = true;
+}
+
+// -- sending ---------------------------------------------------------------------------------------------------------
+
+void handle_core::handle(handle_event::flush) {
+  using std::chrono::milliseconds;
+  sort_arrivals();
+  end_overdue();
+  if (has_failed_ && unanswered_ == 0) {
+    if (wants_other_host_)
+      hosts_.move_on();
+    paused_until_ = now_ + next_pause_;
+    next_pause_ = std::clamp<duration>(2 * next_pause_, milliseconds{5}, milliseconds{200});
+    begin_attempt();
+  }
+  release_reads();
+  auto due = watch_hosts();
+  if (const auto host = hosts_.chosen(); host && target_ && target_ != host)
+    begin_attempt();
+  close_if_done();
+  if (const auto host = hosts_.chosen(); host && !has_failed_ && now_ >= paused_until_)
+    send_to(*host);
+  if (count_waiting() > 0)
+    due = std::min({due, now_ + milliseconds{100}, paused_until_ > now_ ? paused_until_ : due});
+  if (due < timer_due_)
+    out_.timer = timer_due_ = due;
+}
+
+instant handle_core::watch_hosts() {
+  const auto monitored = has_monitors_ ? session_ : 0;
+  auto [dials, pings, due] = hosts_.step({count_waiting() > 0, monitored != 0, sent_bytes_}, now_);
+  out_.dials = std::move(dials);
+  for (const auto host : pings) {
+    handle_ping ping{monitored};
+    if (!hosts_.has_replied(host))
+      ping.signatures.assign(signatures_.begin(), signatures_.end());
+    out_.messages.push_back({host, encode(ping), !hosts_.has_replied(host)});
+  }
+  return due;
+}
+
+void handle_core::begin_attempt() {
+  if (std::exchange(is_session_over_, false))
+    leave_session();
+  for (auto* line : {&commands_, &reads_}) {
+    for (auto number = line->first(); number < line->window_end(); ++number)
+      line->at(number).sent_bytes = 0;
+    line->next_to_send = line->first();
+  }
+  ++attempt_;
+  target_.reset();
+  unanswered_ = sent_bytes_ = 0;
+  is_opening_ = has_failed_ = wants_other_host_ = false;
+}
+
+// The next session knows no reply of this one. So a command goes on only if none of its copies can have run.
+void handle_core::leave_session() {
+  session_ = 0;
+  for (auto number = commands_.first(); number < commands_.window_end(); ++number) {
+    auto& entry = commands_.at(number);
+    const bool may_have_run = entry.step == session_step::command && entry.copies > 0;
+    if (entry.end == entry_fate::executed || (may_have_run && !TROUPE_MUTANT(resends_in_new_session)))
+      finish(entry, entry_fate::skipped, {refusal::uncertain, "it may have run before its session ended"});
+  }
+  commands_.trim();
+}
+
+void handle_core::send_to(std::size_t host) {
+  std::string bytes;
+  add_requests(reads_, bytes);
+  if (session_ != 0) {
+    add_requests(commands_, bytes);
+  } else if (commands_.size() > 0 && !std::exchange(is_opening_, true)) {
+    add_request(bytes, attempt_, {session_step::open, 0, commands_.first(), commands_.first()});
+    ++unanswered_;
+  }
+  if (bytes.empty())
+    return;
+  target_ = host;
+  out_.messages.push_back({host, std::move(bytes)});
+}
+
+void handle_core::add_requests(request_line& line, std::string& bytes) {
+  constexpr std::size_t most_sent_bytes = std::size_t{2} << 20;
+  for (auto& number = line.next_to_send; number < line.window_end(); ++number) {
+    auto& entry = line.at(number);
+    const bool is_behind_gap = entry.end == entry_fate::skipped && &line == &commands_;
+    if (is_behind_gap || (sent_bytes_ >= most_sent_bytes && number != line.first()))
+      return;
+    if (entry.end != entry_fate::open)
+      continue;
+    add_request(bytes, attempt_, {entry.step, session_, number, commands_.first(), entry.actor, entry.content});
+    ++entry.copies;
+    ++unanswered_;
+    sent_bytes_ += entry.sent_bytes = entry.content.size() + 1;
+  }
+}
+
+} // namespace troupe
