@@ -63,6 +63,8 @@ std::string_view missing_pairs(std::string_view line, std::string_view label) {
 
 void labelled_logger::write(spdlog::level::level_enum level, fmt::string_view format, fmt::format_args args) const {
   auto line = fmt::vformat(format, args);
+  if (!has_server_names)
+    line = with_library_names(std::move(line));
   if (const auto label = log_scope::label())
     if (const auto pairs = missing_pairs(line, *label); !pairs.empty())
       (line += ' ') += pairs;
@@ -85,10 +87,6 @@ void print_fatal(const std::string& words, const log_label& label) {
 
 void log_server_names() {
   has_server_names = true;
-}
-
-std::string for_log(std::string_view text) {
-  return has_server_names ? std::string{text} : with_library_names(std::string{text});
 }
 
 labelled_logger logs() {

@@ -84,9 +84,7 @@ std::shared_ptr<spdlog::logger> exchange_logs(std::shared_ptr<spdlog::logger> lo
 [[nodiscard]] labelled_logger logs();
 
 /// Keeps the server's flags and verbs in the log. The server calls it before it makes its node.
+/// Otherwise each line gets the library's names.
 void log_server_names();
-
-/// Returns text that may hold advice, with the names that the log's reader has.
-[[nodiscard]] std::string for_log(std::string_view text);
 
 } // namespace troupe

@@ -25,6 +25,7 @@ constexpr renaming library_names[] = {
     {sets_time_back,
      "it runs 1 % slow until the clocks catch up. A replicated actor must wait for that. "
      "Only a state machine with a time_offset has it set back"},
+    {"send SIGHUP", "call reload_certificates"},
     {"add --accept-loss", "set shard_change::accepts_loss"},
     {"pass --insecure", "set config.insecure"},
     {"--insecure", "config.insecure"},

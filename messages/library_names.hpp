@@ -1,5 +1,5 @@
 /// \file
-/// Advice is written with the server's flags and verbs, and nodes send it to each other in that form.
+/// Advice is written with the server's flags, verbs and signals, and nodes send it to each other in that form.
 /// It gets the library's names where it reaches an embedding program.
 #pragma once
 

@@ -39,7 +39,7 @@ inline void log_batches(peer_id whose, const log_write& write) {
 inline void log_fact(peer_id whose, group_id group, const fact& line) {
   constexpr std::array levels{spdlog::level::debug, spdlog::level::info, spdlog::level::warn, spdlog::level::err};
   if (const auto level = levels.at(static_cast<std::size_t>(line.how)); logs().should_log(level))
-    logs().log(level, "peer={} group={} {}", whose.value(), group.value(), for_log(line.what));
+    logs().log(level, "peer={} group={} {}", whose.value(), group.value(), line.what);
 }
 
 } // namespace troupe

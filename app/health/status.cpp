@@ -218,7 +218,7 @@ std::string status_json(const node_status& status) {
     json["tls"] = {
         {"nodes", tls.nodes}, {"clients", tls.clients}, {"expires_at", *tls.expires_at}, {"warning", nullptr}};
   if (!tls.warning.empty())
-    json["tls"]["warning"] = tls.warning;
+    json["tls"]["warning"] = with_names_for(status.reader, tls.warning);
   diagnosis found{peer, status.health ? *status.health : health_records{},
                   status.shards ? status.shards->map.get() : nullptr};
   found.check_store(status.is_importing, status.is_memory_full);

@@ -1,4 +1,4 @@
-// An embedder's errors name the library's settings and calls, and none of the server's flags and verbs.
+// An embedder's errors name the library's settings and calls, and none of the server's flags, verbs and signals.
 #include "actors/logging.hpp"
 #include "actors/members/remedies.hpp"
 #include "messages/library_names.hpp"
@@ -12,6 +12,7 @@
 
 #include <atomic>
 #include <fstream>
+#include <set>
 #include <sstream>
 
 namespace troupe::library::advice_test {
@@ -41,20 +42,33 @@ bool names_the_server(std::string text) {
         "troupe cert", "troupe data directory", "cluster=troupe"})
     while (text.find(fine) != std::string::npos)
       text.erase(text.find(fine), fine.size());
-  for (const std::string_view start : {" --", "(--", "troupe ", "TROUPE "})
+  for (const std::string_view start : {" --", "(--", "troupe ", "TROUPE ", " SIG", "kill -", "systemctl "})
     for (auto at = text.find(start); at != std::string::npos; at = text.find(start, at + 1))
       if (std::isalpha(static_cast<unsigned char>(text[at + start.size()])) != 0)
         return true;
   return false;
 }
 
-TEST_CASE("Each flag and verb in the library's sources has a name for embedders") {
+/// Returns whether only the server prints a source's texts. `problem.cpp` has each remedy for both readers.
+bool is_for_server(const std::filesystem::path& source) {
+  return std::set<std::string>{"library_names", "login_problems", "memory_status", "problem"}.contains(source.stem());
+}
+
+/// Returns whether a text is about Redis clients or keys, or has a wording of its own for embedders.
+bool is_for_server(const std::string& text) {
+  return std::ranges::any_of(
+      std::array{"troupe import", "(--max-", "send less at once", "leaked connections", "(--repair-after)", "DENIED"},
+      [&](const char* mark) { return text.contains(mark); });
+}
+
+TEST_CASE("Each flag, verb and signal in the library's sources has a name for embedders") {
   int found = 0;
-  for (const auto* folder : {TROUPE_SOURCES "/actors", TROUPE_SOURCES "/persistence"})
-    for (const auto& each : std::filesystem::recursive_directory_iterator{folder}) {
-      std::istringstream statements{each.path().string().ends_with("pp") ? literals_of(each) : ""};
+  for (const std::string folder : {"actors", "app/health", "include", "messages", "persistence"})
+    for (const auto& each : std::filesystem::recursive_directory_iterator{TROUPE_SOURCES "/" + folder}) {
+      const bool is_read = each.path().string().ends_with("pp") && !is_for_server(each.path());
+      std::istringstream statements{is_read ? literals_of(each) : ""};
       for (std::string text; std::getline(statements, text);)
-        if (names_the_server(text)) {
+        if (names_the_server(text) && !is_for_server(text)) {
           ++found;
           CHECK_MESSAGE(!names_the_server(with_library_names(text)), "messages/library_names.cpp lacks: ", text);
         }
