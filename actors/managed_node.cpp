@@ -262,7 +262,7 @@ command_list list_of(std::vector<std::string> commands, std::function<void(std::
 /// An actor system that was made for one node.
 struct own_system {
   node_system_config config;
-  caf::actor_system system{config};
+  seam::checked_system system{config};
 };
 
 } // namespace

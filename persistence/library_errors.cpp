@@ -4,6 +4,8 @@
 #include "persistence/errors.hpp"
 #include "troupe/node.hpp"
 
+#include <system_error>
+
 namespace troupe {
 
 void rethrow_renamed() {
@@ -16,6 +18,11 @@ void rethrow_renamed() {
     throw listen_error{with_library_names(failure.what())};
   } catch (const tls_error& failure) {
     throw tls_error{with_library_names(failure.what())};
+  } catch (const std::system_error& failure) {
+    if (failure.code() != std::errc::resource_unavailable_try_again)
+      throw;
+    throw std::system_error{failure.code(),
+                            "a thread cannot start; raise ulimit -u, -d or -v, or the container's limit of processes"};
   }
 }
 

@@ -4,7 +4,7 @@
 
 namespace troupe {
 
-/// Throws the present exception again, with the library's names in its advice.
+/// Throws the present exception again, with the library's names in its advice. A lack of threads gains advice.
 [[noreturn]] void rethrow_renamed();
 
 } // namespace troupe

@@ -136,7 +136,8 @@ public:
   /// node's first leader, each up to `options.client_deadline`.
   /// Throws `std::invalid_argument` for a bad configuration, `listen_error` if it cannot listen, and `tls_error` for
   /// unusable certificates. Throws another `std::runtime_error` if the data directory is in use, foreign, damaged or
-  /// unreadable. `what()` says what to do. After a throw nothing is left running.
+  /// unreadable, and `std::system_error` if a thread cannot start. `what()` says what to do.
+  /// After a throw nothing is left running or locked.
   node(node_config config, std::shared_ptr<state_machine> machine);
 
   /// The same in an actor system of yours, which must outlive the node. `node_system` has the right settings.
