@@ -14,7 +14,10 @@
 namespace troupe {
 
 peer_state for_embedder(peer_state state) {
-  if (state.waits_for.empty())
+  state.why_refused = with_library_names(std::move(state.why_refused));
+  if (!state.why_refused.empty())
+    state.waits_for = state.why_refused;
+  else if (state.waits_for.empty())
     state.waits_for = why_not_joined(state.id, state.members);
   state.waits_for = with_library_names(std::move(state.waits_for));
   return state;
@@ -27,7 +30,10 @@ peer_id await_leader(const peer_actor& peer, duration timeout, peer_id other_tha
   self->send(peer, subscribe_to_leadership{caf::actor_cast<leadership_actor>(self)});
   peer_id leader;
   bool is_over = false;
-  const auto take = [&](const leadership_change& m) { leader = m.leader != other_than ? m.leader : nobody; };
+  const auto take = [&](const leadership_change& m) {
+    is_over = m.role == "stopped";
+    leader = m.leader != other_than && !is_over ? m.leader : nobody;
+  };
   const auto end = [&](const caf::down_msg&) { is_over = true; };
   self->receive(take, end); // The present leadership counts, however short the timeout is.
   const auto left = [&] { return timeout - (std::chrono::steady_clock::now() - began); };
@@ -50,8 +56,12 @@ peer_id await_successor(const peer_actor& peer, const node_config& config) {
   do {
     next = await_leader(peer, config.options.times.heartbeat, config.id);
     self->request(peer, caf::infinite, ask_state{})
-        .receive([&](const peer_state& state) { wait.note(state, std::chrono::steady_clock::now()); },
-                 [&](const caf::error&) { is_running = false; });
+        .receive(
+            [&](const peer_state& state) {
+              wait.note(state, std::chrono::steady_clock::now());
+              is_running = state.role != "stopped";
+            },
+            [&](const caf::error&) { is_running = false; });
   } while (next == nobody && is_running && std::chrono::steady_clock::now() < usual_end + wait.extra());
   return next;
 }

@@ -80,14 +80,15 @@ struct link_up {
 };
 
 /// The link to `peer` does not carry messages any more. It is tried again without end.
+/// It also ends a `link_refused`, once an attempt fails for another cause.
 struct link_down {
   peer_id peer;
   std::string why;
 };
 
-/// `peer` refuses this node, with its own text. Reported at once and then once a minute; the dialer keeps retrying.
+/// `peer` refuses this node, with its own text. Reported at once and for each new text; the dialer keeps retrying.
 /// `link_refusal::changed_disk` and `old_disk` mean that this node has lost its votes and must not take part. These two
-/// are reported only if the hello of `peer` was accepted.
+/// are reported only if the hello of `peer` was accepted, and then once a minute.
 struct link_refused {
   peer_id peer;
   link_refusal reason = link_refusal::other;

@@ -6,6 +6,7 @@
 #include "troupe/types.hpp"
 
 #include <algorithm>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -44,6 +45,24 @@ namespace troupe {
     return {};
   return "no leader has accepted this node's ticket yet; it waits for " + others
       + ". Check that they run, have a leader, and can be reached from here";
+}
+
+/// Returns why the cluster refuses `self`, if most of the other voters do. `refusals` has the words of each that does.
+/// Fewer are no verdict: a member may lag, or a stranger may answer at its address.
+[[nodiscard]] inline std::string why_refused(peer_id self, const std::vector<member_info>& members,
+                                             const std::map<peer_id, std::string>& refusals) {
+  std::size_t voters = 0;
+  std::size_t refusing = 0;
+  std::string first;
+  for (const auto& each : members) {
+    if (each.id == self || (each.role != member_role::voter && each.role != member_role::leaving))
+      continue;
+    ++voters;
+    if (refusals.contains(each.id) && ++refusing == 1)
+      first = "node " + std::to_string(each.id.value()) + " at " + each.address
+          + " refuses this node: " + refusals.at(each.id);
+  }
+  return 2 * refusing > voters ? first : "";
 }
 
 } // namespace troupe

@@ -146,6 +146,7 @@ void peer_core::handle(raft_event::stop event) {
   run_raft(event);
   requests_.close();
   session_.close();
+  snapshots_.serve_orders();
   ask_for_changes();
   tick_levels();
 }

@@ -62,6 +62,10 @@ diagnosis::diagnosis(const peer_state& peer, const health_records& records, cons
   list_members(peer, records);
   center_clocks();
   check_files(shards);
+  if (!peer.why_refused.empty()) {
+    problems_.push_back({"refused", self_, peer.why_refused, "correct that, and restart this node"});
+    return;
+  }
   if (!peer.waits_for.empty()) {
     problems_.push_back({"not_founded", nobody, "the cluster is not founded yet: " + peer.waits_for, "start all nodes,",
                          remedy::match_founders});

@@ -17,6 +17,8 @@ namespace {
 report readiness_of(const report_source& node, const peer_state& peer) {
   if (node.is_stopping)
     return {report::unavailable, "not ready: this node is stopping"};
+  if (!peer.why_refused.empty())
+    return {report::unavailable, "not ready: the cluster refuses this node"};
   if (!peer.waits_for.empty())
     return {report::unavailable, "not ready: the cluster is not founded yet, or this node has not joined it"};
   if (peer.leader == nobody)

@@ -136,7 +136,7 @@ void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const n
     json["cluster"].push_back(member_json(each, status));
   json["problems"] = nlohmann::ordered_json::array();
   auto problems = found.problems();
-  if (status.shards)
+  if (status.shards && status.peer.why_refused.empty())
     std::ranges::move(shard_problems(*status.shards, status.peer), std::back_inserter(problems));
   for (const auto& cause : found.problems())
     if (cause.code == "rolled_back")

@@ -159,7 +159,8 @@ struct peer_state {
   /// peer's timer. 0 if no pause reached half the minimum election timeout.
   duration longest_pause{};
   /// For a managed node: why its cluster is not founded yet. The text gives the addresses of members that are missing
-  /// or disagree. A node with a ticket names the members here until it has joined. Empty otherwise.
+  /// or disagree. A node with a ticket names the members here until it has joined.
+  /// A node that its cluster refuses has `why_refused` here. Empty otherwise.
   std::string waits_for;
   /// The term of the entry at `last`, or of the snapshot's last entry if the log is empty behind it; 0 before any. With
   /// `last` it tells which of two logs is more up to date (paper §5.4.1).
@@ -230,6 +231,9 @@ struct peer_state {
   duration last_apply_ago = {};
   /// Its state machine or service has not finished loading a snapshot, be it after a start or from the leader.
   bool is_loading_snapshot = false;
+  /// Why its cluster refuses this node, and the remedy; empty if it does not.
+  /// After a refusal of its disk the role is "stopped". Otherwise the node keeps trying.
+  std::string why_refused = {};
 };
 
 /// Who leads, as one node knows it. A node that is cut off learns late that it leads no more. So this is no lock.

@@ -40,16 +40,16 @@ struct setup;
 struct node_end {
   enum class reason {
     failed,   ///< A disk failed, or an essential actor died.
-    bad_data, ///< Its peers refuse it: its disk is not the one they know it by.
+    bad_data, ///< Its peers refuse it: its disk is not the one they know it by. It neither votes nor acknowledges now.
   } why = reason::failed;
   std::string words; ///< What happened and what to do; one line.
-  /// With `bad_data`: it was removed from its cluster. Only then may the handler return; have another thread stop the
-  /// node.
+  /// With `bad_data`: it was removed from its cluster.
   bool is_removed = false;
 };
 
-/// Called at most once per reason, from any of the node's threads. Must end the process and must not throw: the node
-/// may acknowledge nothing afterwards.
+/// Called at most once per reason, from any of the node's threads. Must not throw, nor stop the node on that thread.
+/// After `failed` it must end the process: the node may acknowledge nothing afterwards.
+/// After `bad_data` it may return. The node keeps its directory locked until another thread stops it.
 using node_end_handler = std::function<void(const node_end&)>;
 
 /// The node cannot listen: the address is taken, foreign, or exposed without required TLS or `insecure`.

@@ -80,6 +80,7 @@ std::vector<state_row> all_states() {
   using enum disk_fault;
   return {
     {"not_founded", "no answer yet", [](auto& c) { c.at(3).waits_for = "no answer yet from node 1"; }},
+    {"refused", "too old; correct that", [](auto& c) { c.at(3).why_refused = "it is too old"; }},
     {"no_leader", "an election is under way", [](auto& c) { c.lose_leader(); }},
     {"no_quorum", "keep all directories, and see troupe recover --help", damage_two_logs},
     {"no_quorum", "bring back 1",

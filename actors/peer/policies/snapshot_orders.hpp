@@ -15,7 +15,7 @@ struct ask_read_index {
   actor_address from;
 };
 
-/// Ends with `order_ended`, unless the peer stops. Each order blocks a thread, which bounds their number.
+/// Ends with `order_ended`, unless the peer has ended. Each order blocks a thread, which bounds their number.
 struct order_snapshot {
   actor_address from;
   log_index at_least = {}; ///< The state includes this entry, and all that the peer knows to be committed.

@@ -52,6 +52,8 @@ void snapshot_schedule::handle(order_snapshot order) {
 }
 
 void snapshot_schedule::serve_orders() {
+  while (!orders_.empty() && peer_.core.is_stopped())
+    end_order("this node has stopped");
   while (!orders_.empty() && !is_for_order_) {
     const auto& order = orders_.front();
     if (!order.borrows_view && newest().at.index >= order.at_least) {

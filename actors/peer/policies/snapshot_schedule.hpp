@@ -32,6 +32,8 @@ public:
   void handle(const take_snapshot& offer);
   /// An order fails if the applier makes no progress towards its index for `peer_options::client_deadline`.
   void handle(order_snapshot order);
+  /// Ends or begins the orders that can be. Once the peer has stopped, all fail.
+  void serve_orders();
   void handle(view_returned);
   void handle(state_view_taken taken);
   [[nodiscard]] compaction handle(const snapshot_written& report);
@@ -74,7 +76,6 @@ private:
 
   [[nodiscard]] snapshot_mark newest() const { return peer_.state.snapshot.value_or(snapshot_mark{}); }
   void begin_due();
-  void serve_orders();
   void end_order(std::string trouble, write_snapshot content = {});
   void extend_orders() { orders_fail_at_ = peer_.now + peer_.state.options.client_deadline; }
   bool ask_for_view(bool omits_state, bool is_urgent = false);
