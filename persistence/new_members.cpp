@@ -16,30 +16,6 @@ namespace troupe {
 
 namespace drafting {
 
-namespace {
-
-/// Writes a log that has only this snapshot, and perhaps an id floor.
-void write_first_snapshot(file_system& files, const std::string& directory, const disk_identity& owner,
-                          const snapshot_mark& mark, chunk_source& content,
-                          const std::optional<entry_batch>& id_floor) {
-  log_storage log{files, directory + "/log", {std::size_t{16} << 20, false, owner}};
-  const auto sink = log.plan_snapshot(group_id{}, mark)();
-  for (auto chunk = content.next_chunk(); !chunk.empty(); chunk = content.next_chunk())
-    sink->append(chunk);
-  sink->finish();
-  log_write first{group_id{}, hard_state{mark.at.term, nobody}, std::nullopt, {}};
-  first.start = {mark.at, mark.time, mark.at.index};
-  std::vector writes{first};
-  if (id_floor)
-    writes.push_back({group_id{}, hard_state{id_floor->term(), nobody}, std::nullopt, {*id_floor}});
-  bool is_done = false;
-  log.submit(std::move(writes), [&is_done] { is_done = true; });
-  if (!is_done)
-    throw io_error{"write all data to", directory, ENOSPC};
-}
-
-} // namespace
-
 std::vector<std::string> draft_parts(const std::string& directory) {
   std::vector parts{draft_in(directory), directory + "/log", restored_mark(directory), recovered_mark(directory)};
   for (const auto* name : program_records)
@@ -113,10 +89,33 @@ std::optional<std::string> why_not_new(file_system& files, const std::string& di
   return std::nullopt;
 }
 
-void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
-                       const snapshot_mark& mark, feature_level level,
-                       const std::function<std::unique_ptr<chunk_source>()>& content,
-                       const std::optional<entry_batch>& id_floor, state_source source) {
+void first_log::begin_behind(const snapshot_mark& mark, chunk_source& content) {
+  const auto sink = log_.plan_snapshot(group_id{}, mark)();
+  for (auto chunk = content.next_chunk(); !chunk.empty(); chunk = content.next_chunk())
+    sink->append(chunk);
+  sink->finish();
+  submit(
+      {group_id{}, hard_state{mark.at.term, nobody}, std::nullopt, {}, log_start{mark.at, mark.time, mark.at.index}});
+}
+
+void first_log::append(std::vector<entry_batch> batches) {
+  const hard_state vote{batches.back().term(), nobody};
+  submit({group_id{}, vote, std::nullopt, std::move(batches)});
+}
+
+void first_log::submit(log_write write) {
+  bool is_done = false;
+  log_.submit({std::move(write)}, [&is_done] { is_done = true; });
+  if (!is_done)
+    throw io_error{"write all data to", directory_, ENOSPC};
+}
+
+namespace {
+
+/// `recovered_at` is the position for a `recovered_mark`. Without it, each directory is marked as restored.
+void found_members(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
+                   feature_level level, const std::function<void(first_log&)>& fill, bool has_id_floor,
+                   std::optional<log_position> recovered_at) {
   using namespace drafting;
   const auto disks = draw_disks(members);
   std::map<peer_id, std::string> begun;
@@ -126,11 +125,15 @@ void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>&
       auto& draft = drafts.emplace_back(files, draft_in(directory), cluster, id, ids_of(disks), disks.at(id));
       begun.emplace(id, directory);
       draft.remember_promise(level);
-      if (id_floor)
+      if (has_id_floor)
         draft.remember_id_floor();
-      write_first_snapshot(files, directory, draft.identity(), mark, *content(), id_floor);
-      if (source == state_source::own_files)
-        write_recovered_mark(files, directory, mark.at);
+      {
+        log_storage store{files, directory + "/log", {std::size_t{16} << 20, false, draft.identity()}};
+        first_log log{store, directory};
+        fill(log);
+      }
+      if (recovered_at)
+        write_recovered_mark(files, directory, *recovered_at);
       else
         replace_durably(files, restored_mark(directory), "no node has started here yet\n");
       remember_founding(draft, disks);
@@ -144,6 +147,26 @@ void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>&
   drafts.clear();
   for (const auto& each : members)
     finish(files, each.second);
+}
+
+} // namespace
+
+void found_on_log(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
+                  feature_level level, const std::function<void(first_log&)>& fill) {
+  found_members(files, members, cluster, level, fill, false, std::nullopt);
+}
+
+void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
+                       const snapshot_mark& mark, feature_level level,
+                       const std::function<std::unique_ptr<chunk_source>()>& content,
+                       const std::optional<entry_batch>& id_floor, state_source source) {
+  const auto fill = [&](first_log& log) {
+    log.begin_behind(mark, *content());
+    if (id_floor)
+      log.append({*id_floor});
+  };
+  found_members(files, members, cluster, level, fill, id_floor.has_value(),
+                source == state_source::own_files ? std::optional{mark.at} : std::nullopt);
 }
 
 } // namespace troupe

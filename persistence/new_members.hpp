@@ -28,8 +28,29 @@ enum class state_source : std::uint8_t {
   own_files, ///< The snapshot omits the state. Each directory gets a `recovered_mark`.
 };
 
-/// Founds a cluster whose state is a snapshot. `members` has the directory of each, and `content` is called for each.
+/// The log of a new member, while it is written. Its calls throw `io_error` or `out_of_space`.
+class first_log {
+public:
+  first_log(storage& log, std::string directory) : log_{log}, directory_{std::move(directory)} {}
+
+  /// Makes the log begin behind this snapshot. No entry may be there yet.
+  void begin_behind(const snapshot_mark& mark, chunk_source& content);
+  /// Appends at least one batch, durably.
+  void append(std::vector<entry_batch> batches);
+
+private:
+  void submit(log_write write);
+
+  storage& log_;
+  std::string directory_;
+};
+
+/// Founds a cluster whose members all have the log that `fill` writes. It is called once for each of `members`.
 /// No node starts on any directory until the data of all are durable.
+void found_on_log(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
+                  feature_level level, const std::function<void(first_log&)>& fill);
+
+/// Founds a cluster whose state is a snapshot. `members` has the directory of each, and `content` is called for each.
 /// `id_floor` is the `id_floor_entry` that follows the snapshot, if the program may emit effects.
 void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>& members, const std::string& cluster,
                        const snapshot_mark& mark, feature_level level,

@@ -6,13 +6,13 @@
 
 #include <algorithm>
 #include <array>
+#include <functional>
 #include <utility>
 
 namespace troupe {
 
 namespace {
 
-constexpr std::string_view snapshot_magic = "TROUPSNP";
 constexpr std::string_view footer_magic = "TROUPEND";
 constexpr std::size_t snapshot_checksum_at = snapshot_header_bytes - 4;
 static_assert(snapshot_header_bytes == snapshot_footer_bytes);
@@ -28,7 +28,7 @@ constexpr std::size_t chunk_checksum_at = snapshot_chunk_header_bytes - 4;
 
 std::string encode(const snapshot_header& header) {
   std::string bytes(snapshot_header_bytes, '\0');
-  std::copy(snapshot_magic.begin(), snapshot_magic.end(), bytes.begin());
+  std::copy(header.magic.begin(), header.magic.end(), bytes.begin());
   put_le(bytes.data() + 8, snapshot_format_version);
   put_le(bytes.data() + 12, snapshot_format_version);
   put_le(bytes.data() + 16, static_cast<std::uint32_t>(snapshot_header_bytes));
@@ -62,16 +62,114 @@ std::uint32_t gather(std::uint32_t whole, std::uint32_t chunk_checksum) {
   return crc32c({bytes, sizeof bytes}, whole);
 }
 
+/// Turns content into the parts of a file, and passes them to `put` in order.
+class snapshot_encoder {
+public:
+  using part_sink = std::function<void(std::span<const std::string_view>)>;
+
+  snapshot_encoder(const snapshot_header& header, part_sink put)
+      : put_{std::move(put)}, header_bytes_{encode(header)},
+        header_checksum_{get_le<std::uint32_t>(header_bytes_.data() + snapshot_checksum_at)},
+        whole_checksum_{header_checksum_}, chunk_bytes_{header.chunk_bytes} {}
+
+  void begin() { put_(std::array{std::string_view{header_bytes_}}); }
+
+  void add(std::string_view bytes) {
+    while (!bytes.empty()) {
+      if (gathered_.empty() && bytes.size() >= chunk_bytes_) {
+        put_chunk(bytes.substr(0, chunk_bytes_));
+        bytes.remove_prefix(chunk_bytes_);
+        continue;
+      }
+      const auto part = bytes.substr(0, chunk_bytes_ - gathered_.size());
+      gathered_ += part;
+      bytes.remove_prefix(part.size());
+      if (gathered_.size() == chunk_bytes_) {
+        put_chunk(gathered_);
+        gathered_.clear();
+      }
+    }
+  }
+
+  void end() {
+    if (!gathered_.empty())
+      put_chunk(std::exchange(gathered_, {}));
+    put_footer();
+  }
+
+private:
+  void put_chunk(std::string_view content) {
+    const auto head = encode_chunk_head(chunks_, content, header_checksum_);
+    put_(std::array{std::string_view{head.data(), head.size()}, content});
+    whole_checksum_ = gather(whole_checksum_, get_le<std::uint32_t>(head.data() + chunk_checksum_at));
+    content_bytes_ += content.size();
+    ++chunks_;
+  }
+
+  void put_footer() {
+    std::string footer(snapshot_footer_bytes, '\0');
+    std::copy(footer_magic.begin(), footer_magic.end(), footer.begin());
+    put_le(footer.data() + 8, content_bytes_);
+    put_le(footer.data() + 16, chunks_);
+    put_le(footer.data() + 24, whole_checksum_);
+    put_le(footer.data() + snapshot_checksum_at, crc32c({footer.data(), snapshot_checksum_at}, header_checksum_));
+    put_(std::array{std::string_view{footer}, std::string_view{header_bytes_}});
+  }
+
+  part_sink put_;
+  std::string header_bytes_;
+  std::uint32_t header_checksum_;
+  std::uint32_t whole_checksum_;
+  std::size_t chunk_bytes_;
+  /// Content that does not make a chunk yet.
+  std::string gathered_;
+  std::uint64_t content_bytes_ = 0;
+  std::uint64_t chunks_ = 0;
+};
+
+class encoded_file final : public chunk_source {
+public:
+  encoded_file(const snapshot_header& header, std::shared_ptr<chunk_source> content)
+      : content_{std::move(content)}, encoder_{header, [this](std::span<const std::string_view> parts) {
+                                                 for (const auto part : parts)
+                                                   ready_ += part;
+                                               }} {
+    encoder_.begin();
+  }
+
+  std::string next_chunk() override {
+    constexpr std::size_t piece_bytes = std::size_t{256} << 10;
+    while (ready_.empty() && content_) {
+      if (rest_.empty())
+        rest_ = chunk_ = content_->next_chunk();
+      if (rest_.empty()) {
+        content_.reset();
+        encoder_.end();
+      }
+      const auto piece = rest_.substr(0, piece_bytes);
+      encoder_.add(piece);
+      rest_.remove_prefix(piece.size());
+    }
+    return std::exchange(ready_, {});
+  }
+
+private:
+  std::shared_ptr<chunk_source> content_; ///< Null after its end.
+  std::string chunk_;
+  std::string_view rest_; ///< Of `chunk_`.
+  std::string ready_;
+  snapshot_encoder encoder_;
+};
+
 class snapshot_writer final : public snapshot_sink {
 public:
   snapshot_writer(file_system& files, std::string path, std::string draft, const snapshot_header& header,
                   std::shared_ptr<const void> use)
-      : use_{std::move(use)}, files_{files}, path_{std::move(path)}, draft_{std::move(draft)}, header_bytes_{encode(header)},
-        header_checksum_{get_le<std::uint32_t>(header_bytes_.data() + snapshot_checksum_at)}, whole_checksum_{header_checksum_},
-        chunk_bytes_{header.chunk_bytes} {
+      : use_{std::move(use)}, files_{files}, path_{std::move(path)}, draft_{std::move(draft)},
+        encoder_{header, [this](std::span<const std::string_view> parts) { put(parts); }} {
     attempt([this] {
       file_ = files_.open(draft_, open_mode::create);
-      put(std::array{std::string_view{header_bytes_}});
+      encoder_.begin();
     });
   }
 
@@ -81,15 +179,13 @@ public:
 
   void append(std::string_view bytes) override {
     require_open();
-    attempt([this, bytes] { add(bytes); });
+    attempt([this, bytes] { encoder_.add(bytes); });
   }
 
   void finish() override {
     require_open();
     attempt([this] {
-      if (!gathered_.empty())
-        put_chunk(std::exchange(gathered_, {}));
-      put_footer();
+      encoder_.end();
       file_->sync_data();
       files_.rename(draft_, path_);
     });
@@ -132,43 +228,7 @@ private:
     }
   }
 
-  void add(std::string_view bytes) {
-    while (!bytes.empty()) {
-      if (gathered_.empty() && bytes.size() >= chunk_bytes_) {
-        put_chunk(bytes.substr(0, chunk_bytes_));
-        bytes.remove_prefix(chunk_bytes_);
-        continue;
-      }
-      const auto part = bytes.substr(0, chunk_bytes_ - gathered_.size());
-      gathered_ += part;
-      bytes.remove_prefix(part.size());
-      if (gathered_.size() == chunk_bytes_) {
-        put_chunk(gathered_);
-        gathered_.clear();
-      }
-    }
-  }
-
-  void put_chunk(std::string_view content) {
-    const auto head = encode_chunk_head(chunks_, content, header_checksum_);
-    put(std::array{std::string_view{head.data(), head.size()}, content});
-    whole_checksum_ = gather(whole_checksum_, get_le<std::uint32_t>(head.data() + chunk_checksum_at));
-    content_bytes_ += content.size();
-    ++chunks_;
-  }
-
-  void put_footer() {
-    std::string footer(snapshot_footer_bytes, '\0');
-    std::copy(footer_magic.begin(), footer_magic.end(), footer.begin());
-    put_le(footer.data() + 8, content_bytes_);
-    put_le(footer.data() + 16, chunks_);
-    put_le(footer.data() + 24, whole_checksum_);
-    put_le(footer.data() + snapshot_checksum_at, crc32c({footer.data(), snapshot_checksum_at}, header_checksum_));
-    put(std::array{std::string_view{footer}, std::string_view{header_bytes_}});
-  }
-
-  template <std::size_t Count>
-  void put(const std::array<std::string_view, Count>& parts) {
+  void put(std::span<const std::string_view> parts) {
     file_->write_at(at_, parts);
     for (const auto part : parts) {
       at_ += part.size();
@@ -187,19 +247,12 @@ private:
   file_system& files_;
   std::string path_;
   std::string draft_; ///< Where it is until it is whole.
-  std::string header_bytes_;
-  std::uint32_t header_checksum_;
-  std::uint32_t whole_checksum_;
-  std::size_t chunk_bytes_;
+  snapshot_encoder encoder_;
   /// Open while there is a draft.
   std::unique_ptr<file> file_;
   std::uint64_t at_ = 0;
   std::uint64_t unsynced_bytes_ = 0;
   std::uint64_t written_back_ = 0; ///< Up to here.
-  /// Content that does not make a chunk yet.
-  std::string gathered_;
-  std::uint64_t content_bytes_ = 0;
-  std::uint64_t chunks_ = 0;
 };
 
 } // namespace
@@ -211,7 +264,12 @@ std::unique_ptr<snapshot_sink> create_snapshot_file(file_system& files, std::str
   return std::make_unique<snapshot_writer>(files, std::move(path), std::move(draft), header, std::move(use));
 }
 
-snapshot_file::snapshot_file(file_system& files, std::string path, const disk_identity& owner)
+std::unique_ptr<chunk_source> snapshot_file_bytes(const snapshot_header& header,
+                                                  std::shared_ptr<chunk_source> content) {
+  return std::make_unique<encoded_file>(header, std::move(content));
+}
+
+snapshot_file::snapshot_file(file_system& files, std::string path, const disk_identity& owner, std::string_view magic)
     : path_{std::move(path)}, file_{files.open(path_, open_mode::read)} {
   const auto size = file_->size();
   std::string head(snapshot_header_bytes, '\0');
@@ -221,17 +279,17 @@ snapshot_file::snapshot_file(file_system& files, std::string path, const disk_id
   const auto tail_at = size - tail.size();
   if (file_->read_at(0, head) != head.size() || file_->read_at(tail_at, tail) != tail.size())
     throw damaged_snapshot{path_, 0, "damaged: the file became shorter while it was read"};
-  read_header(head, owner);
+  read_header(head, owner, magic);
   read_footer(std::string_view{tail}.substr(0, snapshot_footer_bytes), tail_at);
   if (!tail.ends_with(head))
     throw damaged_snapshot{path_, tail_at + snapshot_footer_bytes,
                            "damaged: the header at the end is not the one at the front"};
 }
 
-void snapshot_file::read_header(std::string_view bytes, const disk_identity& owner) {
+void snapshot_file::read_header(std::string_view bytes, const disk_identity& owner, std::string_view magic) {
   const auto* at = bytes.data();
   header_checksum_ = get_le<std::uint32_t>(at + snapshot_checksum_at);
-  if (!bytes.starts_with(snapshot_magic) || crc32c({at, snapshot_checksum_at}) != header_checksum_)
+  if (!bytes.starts_with(magic) || crc32c({at, snapshot_checksum_at}) != header_checksum_)
     throw damaged_snapshot{path_, 0, "damaged: the snapshot's header does not match its checksum"};
   if (get_le<std::uint32_t>(at + 12) > snapshot_format_version)
     throw storage_error{path_, 0,

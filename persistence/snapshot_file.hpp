@@ -49,6 +49,7 @@
 #include "persistence/disk_identity.hpp"
 #include "persistence/errors.hpp"
 #include "persistence/file_system.hpp"
+#include "troupe/state_machine.hpp"
 #include "troupe/storage.hpp"
 
 #include <cstdint>
@@ -59,6 +60,7 @@
 
 namespace troupe {
 
+inline constexpr std::string_view snapshot_magic = "TROUPSNP";
 inline constexpr std::size_t snapshot_header_bytes = 512;
 inline constexpr std::size_t snapshot_chunk_header_bytes = 16;
 inline constexpr std::size_t snapshot_footer_bytes = 512;
@@ -73,6 +75,7 @@ struct snapshot_header {
   log_position at;
   std::int64_t time = 0;
   std::uint32_t chunk_bytes = snapshot_chunk_bytes;
+  std::string_view magic = snapshot_magic; ///< A durable peer's backup has eight other bytes.
 };
 
 /// A snapshot whose bytes are not those that were written: it cannot be used, but nothing else is in doubt. Other
@@ -91,13 +94,18 @@ public:
                                                                   std::string draft, const snapshot_header& header,
                                                                   std::shared_ptr<const void> use = {});
 
+/// Returns the bytes of such a file, in pieces of less than 1 MiB. It reads `content` as far as each piece needs.
+[[nodiscard]] std::unique_ptr<chunk_source> snapshot_file_bytes(const snapshot_header& header,
+                                                                std::shared_ptr<chunk_source> content);
+
 /// A snapshot that is there.
 class snapshot_file final : public snapshot_reader {
 public:
   /// Opens it and reads its two ends. Throws `damaged_snapshot` if they do not match their checksums or each other, and
   /// another `storage_error` if it is of a format this program does not know, or someone else's. `files` must outlive
   /// this.
-  snapshot_file(file_system& files, std::string path, const disk_identity& owner);
+  snapshot_file(file_system& files, std::string path, const disk_identity& owner,
+                std::string_view magic = snapshot_magic);
 
   [[nodiscard]] const snapshot_mark& mark() const override { return mark_; }
   [[nodiscard]] group_id group() const { return group_; }
@@ -110,7 +118,7 @@ public:
   void verify();
 
 private:
-  void read_header(std::string_view bytes, const disk_identity& owner);
+  void read_header(std::string_view bytes, const disk_identity& owner, std::string_view magic);
   void read_footer(std::string_view bytes, std::uint64_t at);
   /// The content of a chunk, verified; valid until the next call.
   [[nodiscard]] std::string_view chunk(std::uint64_t number);

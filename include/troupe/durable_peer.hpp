@@ -17,6 +17,7 @@
 
 #include <concepts>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -61,6 +62,8 @@ public:
   /// Takes `start_all`, which starts many commands with one request.
   [[nodiscard]] batch_starter starter() const { return starter_of(handle()); }
 
+  /// See `node::watch_leadership`. `then` must call no member that waits. An actor subscribes at `controls` instead.
+  void watch_leadership(std::function<void(const leadership_change&)> then);
   /// See `node::wait_for_leader`.
   [[nodiscard]] peer_id wait_for_leader(duration timeout) const;
   /// See `node::transfer`.
@@ -69,6 +72,20 @@ public:
   [[nodiscard]] change_result change_members(const member_change& change);
   /// See `node::reload_certificates`.
   void reload_certificates();
+
+  /// Writes the service's newest snapshot, if any, and the committed entries behind it to the new file `path`.
+  /// That includes each command that any service has received before this call. Returns the last entry's index once
+  /// the file is durable. It never waits for the service. Meanwhile the peer serves on, and an offered snapshot waits.
+  /// Throws `std::runtime_error` without a majority, if the peer lags or stops, or if `path` exists or cannot be
+  /// written.
+  log_index backup(const std::string& path);
+
+  /// Writes the data directories of a new cluster from a durable peer's backup, and returns the backup's index.
+  /// Call it once for all members. Each directory must be empty or missing. They are durable when this returns.
+  /// Each service then receives the snapshot and the later commands, with their old indices.
+  /// Throws `std::invalid_argument` for bad members, and `std::runtime_error` for an unusable file or directory.
+  static log_index restore(const std::string& path, const std::map<peer_id, std::string>& directories,
+                           const std::string& cluster = "troupe");
 
 private:
   struct inside;

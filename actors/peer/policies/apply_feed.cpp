@@ -1,5 +1,6 @@
 #include "actors/peer/policies/apply_feed.hpp"
 
+#include "actors/peer/policies/backup_reader.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
@@ -105,7 +106,7 @@ void apply_feed::handle(const applied& report) {
 }
 
 void apply_feed::handle(const fetch_entries& request) {
-  if (!peer_.core.is_current(request) || request.from > log_.last_index().next())
+  if (!has_reader(peer_.core, request) || request.from > log_.last_index().next())
     return;
   auto& copies = peer_.copies;
   copies.waiting.erase(request.follower);
@@ -142,7 +143,7 @@ void apply_feed::handle(const log_read& read) {
     if (is_valid && read.batches.front().first() == fed_.next())
       apply(read.batches);
     feed();
-  } else if (const auto found = fetches_.extract(read.ticket); found && peer_.core.is_current(found.mapped())) {
+  } else if (const auto found = fetches_.extract(read.ticket); found && has_reader(peer_.core, found.mapped())) {
     is_valid&& found.mapped().from > log_.base().index ? answer(found.mapped(), read.batches) : handle(found.mapped());
   }
 }

@@ -1,6 +1,7 @@
 #include "actors/peer/policies/snapshot_schedule.hpp"
 
 #include "actors/log_quotes.hpp"
+#include "actors/peer/policies/backup_reader.hpp"
 #include "messages/disk_space.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/snapshot_content.hpp"
@@ -40,7 +41,8 @@ void snapshot_schedule::look() {
 }
 
 instant snapshot_schedule::deadline() const {
-  return !orders_.empty() && applied_ < orders_.front().at_least ? std::min(no_op_due_, orders_fail_at_) : no_op_due_;
+  const auto reached = has_state_views_ ? applied_ : peer_.state.commit;
+  return !orders_.empty() && reached < orders_.front().at_least ? std::min(no_op_due_, orders_fail_at_) : no_op_due_;
 }
 
 void snapshot_schedule::handle(order_snapshot order) {
@@ -51,17 +53,22 @@ void snapshot_schedule::handle(order_snapshot order) {
   serve_orders();
 }
 
+// A backup of a service is read from the log. So it never waits for the service, which may itself be the caller.
 void snapshot_schedule::serve_orders() {
   while (!orders_.empty() && peer_.core.is_stopped())
     end_order("this node has stopped");
+  const auto reached = has_state_views_ ? applied_ : peer_.state.commit;
   while (!orders_.empty() && !is_for_order_) {
     const auto& order = orders_.front();
     if (!order.borrows_view && newest().at.index >= order.at_least) {
       end_order({}, {peer_.state.group, newest(), {}, nullptr});
-    } else if (applied_ < order.at_least && peer_.now >= orders_fail_at_) {
+    } else if (reached < order.at_least && peer_.now >= orders_fail_at_) {
       end_order("this node has not applied entry " + text(order.at_least) + " in time; try again, or at another node");
-    } else if (applied_ < order.at_least || is_busy_) {
+    } else if (reached < order.at_least || is_busy_) {
       return;
+    } else if (!has_state_views_ && order.borrows_view) {
+      is_busy_ = true; // Without a newer snapshot, this one and the log behind it stay.
+      end_order({}, {peer_.state.group, newest(), {}, nullptr});
     } else {
       peer_.emit(take_state_view{!order.borrows_view && peer_.copies.is_state_on_disk, false});
       is_busy_ = is_for_order_ = true;
@@ -297,6 +304,8 @@ void snapshot_schedule::note_installed(const snapshot_mark& what) {
 }
 
 void snapshot_schedule::handle(const fetch_piece& request) {
+  if (request.follower == backup_reader)
+    return peer_.emit(request);
   if (!peer_.core.is_current(request))
     return;
   const auto sent = std::ranges::find(known_, request.index, [](const auto& each) { return each.at.index; });
@@ -317,7 +326,7 @@ void snapshot_schedule::handle(const piece_read& read) {
     if (is_damaged(request.index) && ask_for_view(false)) // The state is still there to make another.
       failure_of(false).retries_at = peer_.now + snapshot_retry_after;
   }
-  if (peer_.core.is_current(request))
+  if (has_reader(peer_.core, request))
     peer_.emit(to_replicator{request.follower, piece_fetched{request.index, request.offset, read.bytes}});
 }
 
