@@ -1,7 +1,7 @@
 # Floor 5: the `troupe` program. Each folder is a target, and links the one below it.
 # Only the files in this list include CAF. The rest is plain, and quick to compile.
 set(actors server/gateway.cpp server/socket_gateway.cpp server/node_stores.cpp server/replica_relay.cpp
-           health/health_actor.cpp http/embedded.cpp server/socket_actor.cpp
+           health/health_actor.cpp http/embedded.cpp http/embedded_admin.cpp server/socket_actor.cpp
            cli/node_command.cpp cli/sim/clients_of.cpp cli/sim/sim_command.cpp
            cli/sim/scenario_command.cpp cli/sim/bench.cpp workloads/served/served_workload.cpp
            workloads/served/redis_connections.cpp workloads/served/simulated_nodes.cpp
@@ -36,10 +36,10 @@ foreach(folder ${folders})
 endforeach()
 target_link_libraries(troupe_app_http PRIVATE Boost::headers)
 
-set(reporting health/health_actor.cpp http/embedded.cpp)
+set(reporting health/health_actor.cpp http/embedded.cpp http/embedded_admin.cpp)
 list(REMOVE_ITEM actors ${reporting})
 add_library(troupe_app_reporting STATIC ${reporting})
-target_link_libraries(troupe_app_reporting PUBLIC troupe_app_http troupe_actors troupe_page)
+target_link_libraries(troupe_app_reporting PUBLIC troupe_app_http troupe_actors troupe_page PRIVATE nlohmann_json::nlohmann_json)
 target_precompile_headers(troupe_app_reporting REUSE_FROM troupe_actors)
 foreach(part health http reporting)
   troupe_cold(troupe_app_${part})

@@ -107,9 +107,13 @@ cluster_connection::result cluster_connection::call(const command_list& commands
       return each.is_lost() && each.text == resp_client::other_protocol;
     };
     strangers = std::ranges::any_of(tried.replies, is_foreign) ? strangers + 1 : 0;
+    // Another protocol says more than a closed port: `troupe backup` then tries HTTP.
+    const bool says_less = tried.outcome == try_outcome::unreachable && strangers == 0 && tried.from != best.from
+        && std::ranges::any_of(best.replies, is_foreign);
     if (tried.outcome != try_outcome::replied)
       move_to(position_ + 1);
-    if (tried.outcome >= best.outcome || tried.from == best.from || (tries.may_have_run() && !policy.repeats))
+    if (!says_less
+        && (tried.outcome >= best.outcome || tried.from == best.from || (tries.may_have_run() && !policy.repeats)))
       best = std::move(tried);
     if (!pause || (strangers == addresses_.size() && !policy.waits_for_nodes))
       break;

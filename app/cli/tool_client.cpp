@@ -1,7 +1,6 @@
 #include "app/cli/tool_client.hpp"
 
 #include "app/cli/real_time.hpp"
-#include "app/cli/status_over_http.hpp"
 #include "messages/phrases.hpp"
 
 #include <algorithm>
@@ -50,8 +49,7 @@ tool_client::tool_client(const endpoint_list& at, const server_access& access, d
 cluster_connection::result tool_client::try_once(const std::vector<std::string>& command, retries::deadlines until) {
   auto tried = nodes_.try_once({command}, until);
   if (auto& reply = tried.replies.front(); reply.is_lost() && reply.text == resp_client::other_protocol)
-    if (auto fetched =
-            call_over_http(tried.from, access_, allows_http_ ? command : std::vector<std::string>{}, until.reply))
+    if (auto fetched = call_over_http(tried.from, access_, http_use_, command, until.reply))
       tried.outcome = outcome_of(reply = *std::move(fetched));
   return tried;
 }

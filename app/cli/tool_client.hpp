@@ -6,6 +6,7 @@
 #include "app/cli/node_status.hpp"
 #include "app/cli/options/exit_code.hpp"
 #include "app/cli/server_access.hpp"
+#include "app/cli/status_over_http.hpp"
 
 #include <functional>
 #include <string>
@@ -25,8 +26,8 @@ class tool_client {
 public:
   tool_client(const endpoint_list& at, const server_access& access, duration timeout);
 
-  /// For a tool that only reads the status. Otherwise an HTTP port gives an error at once.
-  void allow_http() { allows_http_ = true; }
+  /// Without this call, an HTTP port gives an error at once.
+  void allow_http(http_use use = http_use::status) { http_use_ = use; }
 
   /// Asks the nodes in turn for their status, and stays with the first that knows a leader and `is_preferred`.
   /// Failing that, it takes the one with the most useful reply. Returns that node's status.
@@ -50,7 +51,7 @@ private:
   cluster_connection nodes_;
   duration timeout_;
   server_access access_;
-  bool allows_http_ = false;
+  http_use http_use_ = http_use::none;
 };
 
 } // namespace troupe

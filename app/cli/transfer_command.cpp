@@ -64,6 +64,7 @@ exit_code transfer_data_groups(const transfer_settings& settings) {
     return exit_code::usage;
   }
   tool_client client{settings.at, settings.access, settings.timeout};
+  client.allow_http(http_use::admin);
   const auto before = client.choose();
   if (const auto* none = std::get_if<no_status>(&before))
     return refuse_transfer(client, exit_code_of(*none), server_error(none->why));
@@ -91,6 +92,7 @@ exit_code run_transfer(const transfer_settings& settings) {
   if (settings.group != 0 || settings.from != 0)
     return transfer_data_groups(settings);
   tool_client client{settings.at, settings.access, settings.timeout};
+  client.allow_http(http_use::admin);
   const auto refuse = [&client](exit_code code, const std::string& words) {
     return refuse_transfer(client, code, words);
   };

@@ -34,6 +34,7 @@ struct report_request {
   std::string address = {}; ///< The client's `host:port`, for ACL LOG.
   std::string user = "default";
   std::optional<std::string> password = {};
+  bool is_admin = false; ///< An embedded node's operator. The HTTP service has checked that.
 };
 
 struct report {

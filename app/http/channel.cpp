@@ -39,8 +39,12 @@ void channel::refuse(const response& why) {
 }
 
 void channel::respond(const response& what) {
-  is_over_ = !last_.keeps_alive;
-  const auto bytes = wire_form(what, last_);
+  last_.keeps_alive = last_.keeps_alive && !what.is_chunked;
+  go_on(wire_form(what, last_), !last_.keeps_alive && !what.is_chunked);
+}
+
+void channel::go_on(std::string_view bytes, bool is_last) {
+  is_over_ = is_last;
   if (is_plain()) {
     output_.insert(output_.end(), bytes.begin(), bytes.end());
   } else if (tls_->can_send()) {
@@ -53,10 +57,6 @@ void channel::respond(const response& what) {
 void channel::renew(const tls::shared_credentials& credentials) {
   if (tls_)
     tls_->renew(credentials);
-}
-
-bool channel::lacks_certificate() const {
-  return !is_plain() && tls_->rule().needs_certificate && !has_certificate();
 }
 
 } // namespace troupe::http

@@ -23,6 +23,8 @@ public:
   [[nodiscard]] std::optional<request> next_request(bool allows_post = false);
   /// Responds to the last request.
   void respond(const response& what);
+  /// Sends more of a chunked response. Its last part ends the connection.
+  void go_on(std::string_view bytes, bool is_last);
   /// Takes reloaded credentials. Ends the connection if they refuse the client's certificate.
   void renew(const tls::shared_credentials& credentials);
 
@@ -32,9 +34,9 @@ public:
   [[nodiscard]] bool is_over() const { return is_over_ || has_failed(); }
   /// Returns whether the client uses no TLS.
   [[nodiscard]] bool is_plain() const { return !tls_ || tls_->state() == tls::session::phase::plain; }
-  /// Returns whether the client uses TLS without the certificate that the rule asks for.
-  [[nodiscard]] bool lacks_certificate() const;
   [[nodiscard]] bool has_certificate() const { return tls_ && tls_->has_certificate(); }
+  /// Returns the URIs of the client's accepted certificate.
+  [[nodiscard]] tls::uri_list uris() const { return has_certificate() ? tls_->peer_uris() : tls::uri_list{}; }
   /// Returns why TLS has failed; empty if it has not.
   [[nodiscard]] std::string trouble() const { return has_failed() ? tls_->trouble() : ""; }
 

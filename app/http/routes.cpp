@@ -1,6 +1,7 @@
 #include "app/http/routes.hpp"
 
 #include "actors/link/socket.hpp"
+#include "actors/tls/secrets.hpp"
 #include "app/protocol/words.hpp"
 
 #include <openssl/evp.h>
@@ -8,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 namespace troupe::http {
 
@@ -24,6 +26,8 @@ constexpr std::pair<std::string_view, report_subject> all_paths[] = {
     {"/readyz", report_subject::readiness},
     {"/startupz", report_subject::startup},
 };
+
+constexpr const char* certificate_demand = "this node asks for a client certificate; troupe cert client makes one";
 
 const unsigned char* as_octets(std::string_view text) {
   return reinterpret_cast<const unsigned char*>(text.data());
@@ -89,8 +93,9 @@ report report_while_starting(report_subject subject, bool is_disk_full) {
           "delete nothing in the data directory"};
 }
 
-routes::routes(std::string own_host, std::string page)
-    : own_host_{std::move(own_host)}, page_{std::move(page)}, page_policy_{policy_for(page_)} {}
+routes::routes(std::string own_host, std::string page, admin_rule admins)
+    : own_host_{std::move(own_host)}, page_{std::move(page)}, page_policy_{policy_for(page_)}, admins_{
+                                                                                                   std::move(admins)} {}
 
 /// A web site can point its own name at 127.0.0.1, and then read this server through a visitor's browser (DNS
 /// rebinding). Only the Host header shows that. Browsers always send one.
@@ -104,7 +109,49 @@ bool routes::is_own_name(std::string_view host_header) const {
       || !numeric_addresses(*named).empty();
 }
 
-std::variant<resp::report_request, response> routes::route(const request& what, const caller& from) const {
+std::string routes::operator_of(const caller& from, const std::optional<std::string>& secret) const {
+  if (const auto named = std::ranges::find_first_of(from.uris, admins_.certificates); named != from.uris.end())
+    return *named;
+  const bool is_private = !from.is_plain || is_loopback(from.address);
+  const bool has_secret =
+      secret && !admins_.secret_hash.empty() && tls::is_same_hash(tls::hash_of(*secret), admins_.secret_hash);
+  return is_private && has_secret ? "admin_secret" : "";
+}
+
+/// A browser adds a client certificate and a Basic login to any page's requests. So neither suffices alone: the
+/// request must also be the tool's, and the secret counts only as a Bearer token.
+routed routes::route_admin(const request& what, const caller& from) const {
+  if (what.method != "POST" || !what.is_from_tool)
+    return text_response(403, "only troupe member, troupe transfer and troupe backup may call this, and no browser");
+  if (from.is_plain && !is_loopback(from.address))
+    return text_response(403, "an operator on another host needs TLS; give --tls-ca, and the node config.certificates");
+  if (from.lacks_certificate)
+    return text_response(403, certificate_demand);
+  constexpr std::string_view scheme = "bearer ";
+  const bool has_token = is_word(std::string_view{what.authorization}.substr(0, scheme.size()), scheme);
+  admin_call call{
+      {}, operator_of(from, has_token ? std::optional{what.authorization.substr(scheme.size())} : std::nullopt)};
+  if (call.user.empty()) {
+    auto refusal = text_response(401,
+                                 "only an operator may do that; give the node's admin_secret with --password-file, or "
+                                 "one of its admin_certificates with --tls-cert and --tls-key");
+    refusal.headers.emplace_back("WWW-Authenticate", "Bearer");
+    return refusal;
+  }
+  for (const auto word : std::views::split(std::string_view{what.path}.substr(admin_path.size()), '/'))
+    call.words.emplace_back(word.begin(), word.end());
+  if (call.words.empty())
+    return text_response(404, "there is no such call");
+  if (call.words.size() == 1 && is_word(call.words[0], "status"))
+    return resp::report_request{.subject = report_subject::status, .is_admin = true};
+  return call;
+}
+
+routed routes::route(const request& what, const caller& from) const {
+  if (admins_.admits_anybody() && what.path.starts_with(admin_path))
+    return route_admin(what, from);
+  if (what.method == "POST")
+    return method_refusal();
   const auto* found = std::ranges::find_if(all_paths, [&](const auto& each) { return each.first == what.path; });
   if (found == std::end(all_paths))
     return text_response(404,
@@ -116,12 +163,13 @@ std::variant<resp::report_request, response> routes::route(const request& what, 
   if (from.lacks_tls && !is_loopback(from.address))
     return text_response(403, "this node serves other hosts by TLS only; use https://, or --tls-ca");
   if (from.lacks_certificate)
-    return text_response(403, "this node asks for a client certificate; troupe cert client makes one");
+    return text_response(403, certificate_demand);
   if (!what.authorization.empty() && !read_login(what.authorization, wanted))
     return login_demand("the Authorization header is no Basic authentication with a user and password");
   wanted.is_loopback = is_loopback(from.address) && is_own_name(what.host);
   wanted.has_certificate = from.has_certificate;
   wanted.address = to_string(from.address);
+  wanted.is_admin = !operator_of(from, wanted.password).empty();
   return wanted;
 }
 

@@ -6,12 +6,15 @@
 #include "actors/support/log_throttle.hpp"
 #include "app/http/channel.hpp"
 #include "app/http/routes.hpp"
+#include "app/protocol/words.hpp"
+#include "troupe/entry.hpp"
 #include "troupe/node.hpp"
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <boost/asio/thread_pool.hpp>
 #include <boost/asio/write.hpp>
 
 #include <pthread.h>
@@ -44,6 +47,25 @@ constexpr auto closing_deadline = std::chrono::seconds{1};
 /// All requests that wait share one order. So the event loop gets 100 a second at most, whatever clients do.
 constexpr auto between_orders = std::chrono::milliseconds{10};
 constexpr auto after_failed_accept = std::chrono::milliseconds{100};
+/// For each piece of a backup, during which the node takes no snapshot. A socket takes more bytes only after its
+/// reader has taken up to some megabytes. So this still serves a reader of 10 KB a second.
+constexpr auto piece_deadline = std::chrono::minutes{5};
+/// Of one verb, so that backups that wait for each other keep no change of members out.
+constexpr std::ptrdiff_t most_admin_calls = 4;
+constexpr std::size_t most_workers = most_connections / 2;
+
+/// The thread of an operator's call. It does one job at a time, and posts each result to the service's thread.
+/// It never waits for that thread or for the client. So it ends at the latest with the node.
+struct admin_worker {
+  explicit admin_worker(std::string its_verb) : verb{std::move(its_verb)} {}
+  /// The last job must have been posted: it destroys `body`.
+  ~admin_worker() { thread.join(); }
+
+  std::string verb;
+  std::unique_ptr<chunk_source> body; ///< Only jobs touch it, and `checksum`.
+  std::uint32_t checksum = 0;
+  asio::thread_pool thread{1};
+};
 
 /// A request that waits for the node's report.
 struct open_request {
@@ -62,12 +84,21 @@ struct client {
   endpoint address;
   channel bytes;
   std::optional<open_request> waiting;
+  admin_worker* worker = nullptr;                       ///< Set from an operator's call until its last bytes are made.
   real_clock::time_point served_at = real_clock::now(); ///< Its last response, or its arrival.
   std::array<char, 4096> received{};
   std::vector<char> sending;
 };
 
 using client_ptr = std::shared_ptr<client>;
+/// Passes a worker's result to its client. Returns whether that ends the call.
+using call_step = std::function<bool(const client_ptr&)>;
+
+std::string words_of_exception() try { throw; } catch (const std::exception& failure) {
+  return failure.what();
+} catch (...) {
+  return "the state's view threw something that is no std::exception";
+}
 
 tcp protocol_of(int socket) {
   int family = AF_INET;
@@ -82,7 +113,9 @@ tcp protocol_of(int socket) {
 class service::loop : public std::enable_shared_from_this<loop> {
 public:
   loop(service_options options, const std::vector<int>& sockets)
-      : options_{std::move(options)}, routes_{options_.listen.host, options_.page} {
+      : options_{std::move(options)}, routes_{options_.listen.host, options_.page, options_.admins},
+        demands_certificates_{options_.clients.needs_certificate} {
+    options_.clients.needs_certificate = demands_certificates_ || !options_.admins.certificates.empty();
     options_.clients.allows_anonymous = true;
     for (const int each : sockets)
       accept(acceptors_.emplace_back(context_, protocol_of(each), each));
@@ -91,7 +124,10 @@ public:
   /// Any thread may use it to post or stop.
   [[nodiscard]] asio::io_context& context() { return context_; }
 
-  void attach(std::function<void(resp::report_order)> send) { send_ = std::move(send); }
+  void attach(std::function<void(resp::report_order)> send, admin_handler execute) {
+    send_ = std::move(send);
+    execute_ = std::move(execute);
+  }
   void report_full_disk() { is_disk_full_ = true; }
 
   void renew(tls::shared_credentials credentials) {
@@ -108,6 +144,7 @@ public:
     acceptors_.clear();
     for (const auto& each : std::vector{clients_})
       close(each);
+    workers_.clear();
   }
 
 private:
@@ -135,12 +172,13 @@ private:
   }
 
   /// Returns the connection that makes room for a new one: the stalest of the host that has most.
-  /// So slow or idle connections cannot keep a probe out.
+  /// So slow or idle connections cannot keep a probe out. They end no operator's call either.
   [[nodiscard]] client_ptr least_deserving() const {
     const auto now = real_clock::now();
     return std::ranges::max(clients_, {}, [&](const client_ptr& one) {
       const auto is_neighbour = [&](const client_ptr& other) { return other->address.host == one->address.host; };
-      return std::tuple{std::ranges::count_if(clients_, is_neighbour), !one->waiting, now - one->served_at};
+      return std::tuple{one->worker == nullptr, std::ranges::count_if(clients_, is_neighbour), !one->waiting,
+                        now - one->served_at};
     });
   }
 
@@ -153,6 +191,7 @@ private:
     one->socket.close(ignored);
     one->timer.cancel();
     one->waiting.reset();
+    release_worker(*one);
   }
 
   void set_deadline(const client_ptr& one, real_clock::duration span) {
@@ -170,8 +209,11 @@ private:
   /// Begins the client's next operation.
   void proceed(const client_ptr& one) {
     one->sending = one->bytes.take_output();
+    if (one->sending.empty() && one->worker != nullptr)
+      return fetch_piece(one);
     if (one->sending.empty()) {
-      if (const auto next = one->bytes.next_request(options_.handler != nullptr); next && !respond_at_once(one, *next))
+      const bool allows_post = options_.handler != nullptr || options_.admins.admits_anybody();
+      if (const auto next = one->bytes.next_request(allows_post); next && !respond_at_once(one, *next))
         return;
       one->sending = one->bytes.take_output();
     }
@@ -209,20 +251,31 @@ private:
       respond(one, routes_.route_locally(what, one->address, options_.handler));
       return true;
     }
-    const caller from{one->address, one->bytes.has_certificate(), one->bytes.lacks_certificate(),
-                      options_.other_hosts_need_tls && one->bytes.is_plain()};
-    auto routed = routes_.route(what, from);
-    auto* wanted = std::get_if<resp::report_request>(&routed);
-    if (wanted == nullptr) {
-      respond(one, std::get<response>(routed));
+    // A certificate that is asked for only to find the operators gives no other right.
+    const bool is_plain = one->bytes.is_plain();
+    const caller from{one->address,
+                      demands_certificates_ && one->bytes.has_certificate(),
+                      demands_certificates_ && !is_plain && !one->bytes.has_certificate(),
+                      options_.other_hosts_need_tls && is_plain,
+                      is_plain,
+                      one->bytes.uris()};
+    auto target = routes_.route(what, from);
+    auto* wanted = std::get_if<resp::report_request>(&target);
+    if (const auto* ready = std::get_if<response>(&target)) {
+      if (ready->status == 401 && what.method == "POST")
+        warn("event=login_failed", *one, "");
+      respond(one, *ready);
     } else if (!send_) {
-      respond(one, routes_.response_for(wanted->subject, report_while_starting(wanted->subject, is_disk_full_)));
+      const auto subject = wanted != nullptr ? wanted->subject : resp::report_subject::status;
+      respond(one, routes_.response_for(subject, report_while_starting(subject, is_disk_full_)));
+    } else if (wanted == nullptr) {
+      begin_call(one, std::get<admin_call>(std::move(target)), what.path);
     } else {
       one->waiting = open_request{std::move(*wanted), real_clock::now()};
       set_deadline(one, report_deadline);
       order_soon();
     }
-    return !one->waiting;
+    return !one->waiting && one->worker == nullptr;
   }
 
   void respond(const client_ptr& one, const response& what) {
@@ -242,6 +295,80 @@ private:
   void warn(const std::string& event, const client& about, const std::string& details) {
     if (const auto times = throttle_.times(event + about.address.host, real_clock::now()); times > 0)
       logs().warn("{} addr={} times={}{}", event, to_string(about.address), times, details);
+  }
+
+  // -- an operator's calls -------------------------------------------------------------------------------------------
+
+  void begin_call(const client_ptr& one, admin_call call, const std::string& path) {
+    auto verb = lower_case(call.words.front());
+    if (std::ranges::count(workers_, verb, &admin_worker::verb) >= most_admin_calls || workers_.size() >= most_workers)
+      return respond(one, text_response(503, "this node has too many such calls under way; try again"));
+    try {
+      one->worker = &workers_.emplace_back(std::move(verb));
+    } catch (const std::exception& failure) {
+      return respond(one, text_response(503, std::string{"this node cannot start a thread: "} + failure.what()));
+    }
+    logs().info("event=admin user={} addr={} allowed=true command={}", in_log_quotes(call.user),
+                to_string(one->address), in_log_quotes(path.substr(admin_path.size(), 400)));
+    work_for(one, [this, call = std::move(call)](admin_worker& own) -> call_step {
+      admin_reply reply;
+      try {
+        reply = execute_(call);
+      } catch (...) {
+        reply.head = text_response(status_not_done, words_of_exception());
+      }
+      own.body = std::move(reply.body);
+      return [this, head = std::move(reply.head)](const client_ptr& to) {
+        respond(to, head);
+        return !head.is_chunked;
+      };
+    });
+  }
+
+  void fetch_piece(const client_ptr& one) {
+    work_for(one, [this](admin_worker& own) -> call_step {
+      std::string bytes;
+      bool is_last = true;
+      try {
+        const auto piece = own.body->next_chunk();
+        own.checksum = crc32c(piece, own.checksum);
+        bytes = piece.empty() ? last_chunk_form(own.checksum) : chunk_form(piece);
+        is_last = piece.empty();
+      } catch (...) {
+        bytes = failed_chunk_form(words_of_exception());
+      }
+      return [this, bytes = std::move(bytes), is_last](const client_ptr& to) {
+        to->bytes.go_on(bytes, is_last);
+        set_deadline(to, piece_deadline);
+        return is_last;
+      };
+    });
+  }
+
+  /// Executes `job` on the client's worker, and then its result here. The node may take any time for it.
+  void work_for(const client_ptr& one, std::function<call_step(admin_worker&)> job) {
+    one->timer.expires_at(real_clock::time_point::max());
+    asio::post(one->worker->thread,
+               [this, to = std::weak_ptr{one}, &own = *one->worker, job = std::move(job), label = log_scope::label()] {
+                 const log_scope scope{label};
+                 asio::post(context_, [this, to, step = job(own)] {
+                   const auto same = to.lock();
+                   if (!same || same->worker == nullptr) // It was closed meanwhile.
+                     return;
+                   if (step(same))
+                     release_worker(*same);
+                   proceed(same);
+                 });
+               });
+  }
+
+  /// The worker is joined only after its last job, so that this thread never waits for the node.
+  void release_worker(client& one) {
+    if (auto* own = std::exchange(one.worker, nullptr))
+      asio::post(own->thread, [this, own] {
+        own->body.reset();
+        asio::post(context_, [this, own] { workers_.remove_if([own](const auto& each) { return &each == own; }); });
+      });
   }
 
   // -- orders to the node --------------------------------------------------------------------------------------------
@@ -289,10 +416,13 @@ private:
   asio::io_context context_{1};
   service_options options_;
   routes routes_;
+  bool demands_certificates_;
   bool is_disk_full_ = false;
   std::list<tcp::acceptor> acceptors_;
   std::vector<client_ptr> clients_;
   std::function<void(resp::report_order)> send_;
+  admin_handler execute_; ///< Set before the first worker starts, and constant from then on.
+  std::list<admin_worker> workers_;
   asio::steady_timer order_timer_{context_};
   real_clock::time_point next_order_at_;
   bool is_ordering_ = false;        ///< An order is due, or under way.
@@ -322,8 +452,9 @@ void service::stop() {
   loop_->close_all();
 }
 
-void service::attach(std::function<void(resp::report_order)> send) {
-  asio::post(loop_->context(), [this, send = std::move(send)] { loop_->attach(send); });
+void service::attach(std::function<void(resp::report_order)> send, admin_handler execute) {
+  asio::post(loop_->context(),
+             [this, send = std::move(send), execute = std::move(execute)] { loop_->attach(send, execute); });
 }
 
 void service::report_full_disk() {

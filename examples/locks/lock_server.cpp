@@ -1,13 +1,11 @@
 // One of the processes that run the lock service. See README.md.
-#include "admin.hpp"
 #include "locks_2.hpp"
 
 #include <spdlog/sinks/stdout_sinks.h>
 #include <troupe/http.hpp>
 #include <troupe/logging.hpp>
 
-#include <unistd.h>
-
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <vector>
@@ -36,32 +34,47 @@ troupe::effect_receiver_of<locks>::behavior_type print_effects() {
 
 using words = std::vector<std::string>;
 
-std::uint16_t parse_port(const char* word) {
-  return static_cast<std::uint16_t>(std::stoul(word));
+std::string variable(const char* name) {
+  const auto* value = std::getenv(name);
+  return value != nullptr ? value : "";
 }
 
 void publish(const auto& actor, const char* host, const char* port) {
   auto& system = actor.home_system();
-  if (const auto bound = system.middleman().publish(actor, parse_port(port), host, true); !bound)
+  if (const auto bound = system.middleman().publish(actor, static_cast<std::uint16_t>(std::stoul(port)), host, true);
+      !bound)
     throw std::runtime_error{troupe::compat::render(system, bound.error())};
 }
 
-/// Sends an operator's command to the server on this machine.
-int ask(const char* port, words command) {
-  command.resize(3);
-  lock_settings settings;
-  caf::actor_system system{settings};
-  const auto admin = system.middleman().remote_actor<admin_actor>("127.0.0.1", parse_port(port));
-  if (!admin)
-    throw std::runtime_error{troupe::compat::render(system, admin.error())};
-  std::pair<bool, std::string> reply;
-  const caf::scoped_actor self{system};
-  self->request(*admin, std::chrono::minutes{1}, command[0], command[1], command[2])
-      .receive(
-          [&](bool is_done, const std::string& text) { reply = std::pair(is_done, text); },
-          [&](const caf::error& error) { reply.second = "outcome unknown: " + troupe::compat::render(system, error); });
-  std::fprintf(reply.first ? stdout : stderr, "%s\n", reply.second.c_str());
-  return reply.first ? 0 : 1;
+troupe::peer_id parse_id(const std::string& word) {
+  if (word.empty() || word.size() > 18 || word.find_first_not_of("0123456789") != std::string::npos)
+    throw std::runtime_error{'"' + word + "\" is no node's id"};
+  return troupe::peer_id{std::stoull(word)};
+}
+
+/// Sets TLS and the HTTP port, and admits the operators there.
+void secure(troupe::node_config& config) {
+  troupe::http_access access{.admin_secret = variable("LOCKS_ADMIN_SECRET")};
+  if (const auto folder = variable("LOCKS_CERTS"); !folder.empty()) {
+    const auto own = folder + "/node-" + std::to_string(config.id.value());
+    config.tls = troupe::tls_mode::require;
+    config.certificates = {own + ".crt", own + ".key", folder + "/ca.crt", folder + "/ca.crl"};
+    access.admin_certificates = {"ops"};
+  }
+  if (const auto address = variable("LOCKS_HTTP"); !address.empty())
+    config.http = troupe::serve_http(address, access);
+}
+
+/// Never returns. Any other signal may end the process: what was answered is durable.
+[[noreturn]] void reload_at(const sigset_t& signals, troupe::node& node) {
+  for (int number = 0;;)
+    try {
+      ::sigwait(&signals, &number);
+      node.reload_certificates();
+      std::puts("certificates reloaded");
+    } catch (const troupe::tls_error& error) {
+      std::fprintf(stderr, "lock_server: %s\n", error.what());
+    }
 }
 
 int restore(const std::string& file, const words& directories) {
@@ -74,13 +87,10 @@ int restore(const std::string& file, const words& directories) {
 }
 
 int main(int argc, char** argv) try {
-  if (const std::string verb = argc > 3 ? argv[1] : ""; verb == "ask" || verb == "restore") {
-    const words rest(argv + 3, argv + argc);
-    return verb == "ask" ? ask(argv[2], rest) : restore(argv[2], rest);
-  }
+  if (argc > 3 && std::string_view{argv[1]} == "restore")
+    return restore(argv[2], words(argv + 3, argv + argc));
   if (argc < 6) {
     std::fputs("usage: lock_server ID DIR CLIENT-HOST CLIENT-PORT ADDRESS-OF-1 [ADDRESS-OF-2 ...]\n"
-               "       lock_server ask ADMIN-PORT COMMAND [ARGUMENT ...]\n"
                "       lock_server restore FILE DIR-OF-1 [DIR-OF-2 ...]\n",
                stderr);
     return 2;
@@ -96,14 +106,17 @@ int main(int argc, char** argv) try {
   config.options.snapshots.log_entries = 500; // The state is small, so snapshots and hashes are cheap.
   config.options.state_hash_entries = 100;
   config.reads = {troupe::read_policy::kind::local};
-  if (const auto* ticket = std::getenv("LOCKS_TICKET"))
-    config.ticket = ticket;
+  config.ticket = variable("LOCKS_TICKET");
   if (std::getenv("LOCKS_HOLD_BACK") != nullptr)
     config.max_program_version = 1;
-  if (const auto* address = std::getenv("LOCKS_HTTP"))
-    config.http = troupe::serve_http(address);
+  secure(config);
   if (std::getenv("LOCKS_LOG") != nullptr)
     troupe::log_to(spdlog::stderr_logger_mt("raft"));
+
+  sigset_t hangup; // It is blocked before any thread starts.
+  ::sigemptyset(&hangup);
+  ::sigaddset(&hangup, SIGHUP);
+  ::pthread_sigmask(SIG_BLOCK, &hangup, nullptr);
 
   lock_settings settings;
   troupe::compat::add_types<caf::id_block::locks_2>(settings);
@@ -111,15 +124,12 @@ int main(int argc, char** argv) try {
   troupe::replicated<locks> replica{system, config};
   const lock_actor service = replica.actor();
   publish(service, argv[3], argv[4]);
-  if (const auto* port = std::getenv("LOCKS_ADMIN"))
-    publish(spawn_admin(system, replica), "127.0.0.1", port);
   replica.deliver_effects(system.spawn(print_effects));
   replica.watch_leadership([](const troupe::leadership_change& now) {
     if (now.leader != troupe::nobody)
       std::printf("node %s leads\n", std::to_string(now.leader.value()).c_str());
   });
-  for (;;) // Any signal may end it: what was answered is durable.
-    ::pause();
+  reload_at(hangup, replica);
 } catch (const std::exception& error) {
   std::fprintf(stderr, "lock_server: %s\n", error.what());
   return 1;

@@ -2,6 +2,8 @@
 
 usage: caf_1_test.py FOLDER-OF-1.1 FOLDER-OF-0.17 [UNITTEST-OPTION...]
 """
+import contextlib
+import json
 import os
 import pathlib
 import subprocess
@@ -9,11 +11,13 @@ import sys
 import tempfile
 import time
 import unittest
+from http.client import HTTPConnection
 
 from ports import free_port
 
 NEW, OLD = (pathlib.Path(each) for each in sys.argv[1:3])
 PATIENCE = 180
+SECRET = "the tests' admin secret"
 TRAILING_ENTRIES = 10_000  # A follower that lacks more than these needs a snapshot.
 
 
@@ -76,25 +80,33 @@ class Builds(unittest.TestCase):
     def start_locks(self, i, build, name="data"):
         self.stop(i)
         self.keep(i, build, Program(self, build / "lock_server", i + 1, self.folder / f"{name}-{i}", "127.0.0.1",
-                                    self.ports[i], *self.links, LOCKS_ADMIN=str(self.admins[i]), LOCKS_LOG="1"))
+                                    self.ports[i], *self.links, LOCKS_HTTP=f"127.0.0.1:{self.admins[i]}",
+                                    LOCKS_ADMIN_SECRET=SECRET, LOCKS_LOG="1"))
 
     def lock_client(self, i, owner):
         """A remote client needs its host's version of CAF."""
         return Program(self, self.builds[i] / "lock_client", owner, "127.0.0.1", self.ports[i])
 
-    def admin(self, i, *words):
-        return subprocess.run([self.builds[i] / "lock_server", "ask", str(self.admins[i]), *words],
-                              capture_output=True, text=True, timeout=PATIENCE)
+    def admin(self, i, call):
+        """Makes a call of `troupe`, which these builds may lack. Returns the body, or nothing after a failure."""
+        with contextlib.closing(HTTPConnection("127.0.0.1", self.admins[i], timeout=PATIENCE)) as node:
+            with contextlib.suppress(OSError):
+                node.request("POST", f"/admin/{call}", headers={"Troupe-Admin": 1, "Authorization": f"Bearer {SECRET}"})
+                if (response := node.getresponse()).status == 200:
+                    return response.read()
+        return b""
+
+    def status(self, i):
+        return json.loads(self.admin(i, "status") or "{}")
 
     def leader_of_locks(self, i):
-        lines = self.admin(i, "members").stdout.splitlines()
-        return next((int(line.split()[0]) for line in lines if line.endswith(" leads")), None)
+        return self.status(i).get("leader")
 
     def make_leader(self, i):
         def leads():
             leader = self.leader_of_locks(i)
             if leader not in (None, i + 1):
-                self.admin(leader - 1, "transfer", str(i + 1))
+                self.admin(leader - 1, f"transfer/{i + 1}")
             return leader == i + 1
         wait_for(leads, "a transfer")
 
@@ -106,10 +118,11 @@ class Builds(unittest.TestCase):
         self.assertEqual(ada.ask("acquire printer 3600000"), "token 1")
         self.make_leader(0)  # A new leader would keep its entries for a node that has not answered it yet.
         self.stop(2)
-        for count in TRAILING_ENTRIES, 1, 1:  # The second snapshot compacts the log, and the third waits for that.
-            for _ in range(count):
+        missed = self.status(0)["last"] + 1
+        while min(self.status(i)["log_start"] for i in (0, 1)) < missed:
+            self.assertLess(self.status(0)["last"], 10 * TRAILING_ENTRIES)
+            for _ in range(500):
                 self.assertEqual(ada.ask("acquire scanner 3600000"), "token 2")
-            self.assertEqual([self.admin(i, "snapshot").returncode for i in (0, 1)], [0, 0])
         self.start_locks(2, second)
         self.await_snapshot(2)
         bob = self.lock_client(2, "bob")
@@ -127,7 +140,7 @@ class Builds(unittest.TestCase):
             self.assertEqual(carol.ask("acquire door 1"), "held by bob")
 
         backup = self.folder / "backup"
-        self.assertEqual(self.admin(1 - leader, "backup", str(backup)).returncode, 0)
+        backup.write_bytes(self.admin(1 - leader, "backup"))
         for i in range(3):
             self.stop(i)
         restored_at = time.time_ns() // 1000

@@ -7,7 +7,7 @@ import unittest
 import urllib.error
 import urllib.request
 
-from servers import PATIENCE, PROGRAMS, Case, Process, free_port, wait_for
+from servers import PATIENCE, PROGRAM, PROGRAMS, Case, Process, free_port, wait_for
 
 
 class Locks(Case):
@@ -117,7 +117,27 @@ class Locks(Case):
         for words in (["member", "list"], ["member", "remove", 2], ["transfer"], ["upgrade", "finish"],
                       ["shard", "rebalance"], ["backup", self.folder / "copy.rdb"]):
             tool = self.troupe(*words, "--at", f"127.0.0.1:{self.pages[0]}", "--timeout", "600s")
-            tool.require_end(1, "this node is embedded in a program")
+            tool.require_end(1, "this node is embedded in a program",
+                             "that program does the rest" if words[0] in ("upgrade", "shard") else "set admin_secret")
+
+    def test_an_operator_backs_up_through_a_pipe_and_without_a_first_host(self):
+        secret = self.folder / "secret"
+        secret.write_text("a secret for operators\n")
+        for i in range(3):
+            self.start(i, "lock_server", f"LOCKS_ADMIN_SECRET={secret.read_text().strip()}")
+            if i == 0:
+                wait_for(lambda: self.status(0).get("problems"), "the status")
+                self.troupe("backup", "early", "--at", f"127.0.0.1:{self.pages[0]}", "--password-file", secret,
+                            "--timeout", "1s").require_end(3, "no leader is known")
+        self.assertEqual(self.client("ada")[1]("acquire printer 3600000"), "token 1")
+        self.servers[0].kill()
+        flags = ["--at", ",".join(f"127.0.0.1:{port}" for port in self.pages), "--password-file", secret]
+        wait_for(lambda: self.status(1).get("leader") in (2, 3) and self.status(2).get("leader") in (2, 3), "a leader")
+        piped = subprocess.run([PROGRAM, "backup", "-", *flags], capture_output=True, check=True, timeout=PATIENCE)
+        (self.folder / "piped").write_bytes(piped.stdout)
+        Process(self, [PROGRAMS / "lock_server", "restore", "piped", "new"]).require_end(0, "restored up to entry")
+        self.troupe("member", "remove", 1, *flags[:2]).require_end(1, "only an operator may do that")
+        self.troupe("member", "remove", 1, *flags).require_end(0, "node 1 is removed")
 
 
 if __name__ == "__main__":

@@ -215,8 +215,10 @@ class Sparing(Case):
 
 class Verifying(Case):
     def test_a_backup_of_an_embedded_cluster_is_named_as_such(self):
-        (self.folder / "locks.backup").write_bytes(b"TROUPSNP" + bytes(100))
-        self.troupe("backup", "--verify", "locks.backup").require_end(1, "node::restore")
+        for magic, call in (b"TROUPSNP", "node::restore"), (b"TROUPLOG", "durable_peer::restore"):
+            (self.folder / "locks.backup").write_bytes(magic + bytes(100))
+            self.troupe("backup", "--verify", "locks.backup").require_end(1, call)
+            self.troupe("restore", "locks.backup", "--data", "new").require_end(1, call)
 
     def test_a_good_file_passes_and_a_damaged_one_fails(self):
         [node] = self.cluster(1)

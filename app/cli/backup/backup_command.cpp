@@ -8,6 +8,7 @@
 #include "app/cli/backup/store_copy.hpp"
 #include "app/cli/options/shown.hpp"
 #include "app/cli/progress_line.hpp"
+#include "app/cli/real_time.hpp"
 #include "app/cli/standard_streams.hpp"
 #include "app/commands/rdb/rdb_writer.hpp"
 #include "app/protocol/slots.hpp"
@@ -16,6 +17,7 @@
 #include <chrono>
 #include <iostream>
 #include <string>
+#include <thread>
 #include <utility>
 
 namespace troupe {
@@ -48,18 +50,14 @@ public:
   exit_code play() {
     if (!file_.trouble().empty())
       return refuse(exit_code::failed, file_.trouble());
-    if (const auto code = copy_cluster(); code != exit_code::ok)
+    if (const auto code = copy_cluster(); code != exit_code::ok || is_embedded_)
       return code;
     if (!joined_.end(static_cast<std::uint64_t>(keys_)) || !file_.finish())
       return refuse(exit_code::failed, file_.trouble());
-    progress_.clear();
-    (file_.is_stdout() ? std::cerr : std::cout)
-        << "backup of " << keys_ << (keys_ == 1 ? " key" : " keys")
-        << (is_sharded_ ? " in " + std::to_string(shard_count) + " shards" : " as of entry " + std::to_string(index_))
-        << ": " << (file_.is_stdout() ? "stdout" : in_plain(path_, 400)) << ", " << size_in_words(joined_.bytes())
-        << std::endl;
-    if (file_.is_stdout() && is_stdout_discarded())
-      return refuse(exit_code::ok, "stdout is /dev/null, so this does not count as the last backup");
+    const auto extent =
+        is_sharded_ ? " in " + std::to_string(shard_count) + " shards" : " as of entry " + std::to_string(index_);
+    if (!announce("of " + std::to_string(keys_) + (keys_ == 1 ? " key" : " keys") + extent, joined_.bytes()))
+      return exit_code::ok;
     if (is_importing_)
       return refuse(exit_code::ok,
                     "an import is under way, so this backup may lack keys of its source. It does not count as the last "
@@ -79,6 +77,69 @@ private:
   /// Returns the timeout of requests that the backup does not depend on.
   [[nodiscard]] duration short_timeout() const {
     return std::min<duration>(settings_.timeout, std::chrono::seconds{3});
+  }
+
+  /// Prints that the backup is whole. Returns whether it counts as the last backup.
+  bool announce(const std::string& about, std::uint64_t bytes) {
+    progress_.clear();
+    (file_.is_stdout() ? std::cerr : std::cout)
+        << "backup " << about << ": " << (file_.is_stdout() ? "stdout" : in_plain(path_, 400)) << ", "
+        << size_in_words(bytes) << std::endl;
+    const bool is_discarded = file_.is_stdout() && is_stdout_discarded();
+    if (is_discarded)
+      refuse(exit_code::ok, "stdout is /dev/null, so this does not count as the last backup");
+    return !is_discarded;
+  }
+
+  /// Does all of the work at an embedded cluster. After a lost connection it begins anew, at any node.
+  exit_code back_up_embedded() {
+    is_embedded_ = true;
+    tool_client nodes{settings_.at, settings_.access, settings_.timeout};
+    nodes.allow_http(http_use::admin);
+    resp_reply reply;
+    std::uint64_t bytes = 0;
+    const auto take = [&](std::string_view piece) {
+      progress_.show(now(), "backup: " + size_in_words(bytes += piece.size()));
+      return file_.write(piece);
+    };
+    for (unsigned beginnings = 1;; ++beginnings) {
+      if (const auto code = choose_embedded(nodes); code != exit_code::ok)
+        return code;
+      reply = stream_backup(nodes.address(), settings_.access, settings_.timeout, take);
+      if (!file_.trouble().empty())
+        return refuse(exit_code::failed, file_.trouble());
+      if (!reply.is_lost() || beginnings == 3 || (std::exchange(bytes, 0) > 0 && !file_.rewind()))
+        break;
+    }
+    if (reply.what != resp_reply::kind::integer)
+      return refuse(reply.is_lost() ? exit_code::unreachable : exit_code::failed,
+                    to_string(nodes.address()) + ": " + server_error(reply.text) + "; there is no whole backup");
+    if (!file_.finish())
+      return refuse(exit_code::failed, file_.trouble());
+    if (!announce("as of entry " + std::to_string(reply.number), bytes))
+      return exit_code::ok;
+    if (const auto recorded = nodes.call({"TROUPE", "BACKUP", "DONE"}); !recorded.is_ok())
+      refuse(exit_code::ok, "the node has not recorded this backup for its metrics: " + server_error(recorded.text));
+    return exit_code::ok;
+  }
+
+  /// Waits for a node that knows a leader.
+  exit_code choose_embedded(tool_client& nodes) {
+    for (const auto until = now() + settings_.timeout;; std::this_thread::sleep_for(std::chrono::milliseconds{100})) {
+      const auto status = nodes.choose();
+      const auto* none = std::get_if<no_status>(&status);
+      if (none == nullptr && settings_.keep > 0)
+        return refuse(exit_code::usage,
+                      "--keep knows only the server's files, and this node is embedded in a program; name a new file "
+                      "for each backup, and delete the old ones yourself");
+      if (none == nullptr && std::get<node_status>(status).leader != nobody)
+        return exit_code::ok;
+      const auto code = none != nullptr ? exit_code_of(*none) : exit_code::no_leader;
+      if (code != exit_code::no_leader || now() >= until)
+        return refuse(code,
+                      to_string(nodes.address()) + ": "
+                          + (none != nullptr ? server_error(none->why) : "no leader is known; see troupe status"));
+    }
   }
 
   exit_code delete_surplus() try {
@@ -143,6 +204,8 @@ private:
   exit_code copy_cluster() {
     store_copy root{""};
     auto code = copy_root(root);
+    if (is_embedded_)
+      return code;
     if (root.is_open())
       static_cast<void>(client_.try_all({root.end_request()}, short_timeout()));
     if (code != exit_code::ok || !is_sharded_)
@@ -169,6 +232,8 @@ private:
   exit_code copy_root(store_copy& root) {
     for (auto code = exit_code::ok;;) {
       const auto reply = client_.ask(root.request());
+      if (client_.has_met_http() && !root.is_open())
+        return back_up_embedded();
       if (reply.is_error("SHARDED") && !std::exchange(is_sharded_, true)) {
         root = store_copy{"ROOT"};
         continue;
@@ -259,6 +324,7 @@ private:
   backup_origin origin_;
   bool is_importing_ = false; ///< As of the copied state.
   bool is_sharded_ = false;
+  bool is_embedded_ = false; ///< `back_up_embedded` has taken over.
   std::string root_bytes_;
 };
 

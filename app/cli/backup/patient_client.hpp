@@ -62,14 +62,20 @@ public:
   /// What is asked from now on is asked of this database.
   void use(unsigned database) { nodes_.select(database); }
 
+  /// Returns whether an address has turned out to be an HTTP port.
+  [[nodiscard]] bool has_met_http() const { return has_met_http_; }
+
 private:
   /// At a node's HTTP port, every answer is an error that says so.
   [[nodiscard]] cluster_connection::result call(const cluster_connection::command_list& commands, bool repeats) {
     auto result = nodes_.call(commands, policy(repeats), timeout_);
     auto& answers = result.replies;
     if (!answers.empty() && answers.front().is_lost() && answers.front().text == resp_client::other_protocol)
-      if (const auto refusal = call_over_http(result.from, access_, {}, instant::clock::now() + timeout_))
+      if (const auto refusal =
+              call_over_http(result.from, access_, http_use::none, {}, instant::clock::now() + timeout_)) {
         answers.assign(answers.size(), *refusal);
+        has_met_http_ = true;
+      }
     return result;
   }
 
@@ -81,6 +87,7 @@ private:
   cluster_connection nodes_;
   duration timeout_;
   server_access access_;
+  bool has_met_http_ = false;
 };
 
 } // namespace troupe::backup

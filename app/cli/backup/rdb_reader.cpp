@@ -108,9 +108,10 @@ rdb_reader::rdb_reader(std::string_view file) : file_{without_transfer_mark(file
   const auto magic = head.starts_with(valkey_magic) ? valkey_magic : commands::rdb_magic;
   if (file.starts_with("\x1f\x8b") || file.starts_with("\x28\xb5\x2f\xfd"))
     throw unreadable{"it is compressed; unpack it first, with gunzip or unzstd"};
-  if (file.starts_with("TROUPSNP"))
+  if (const auto kind = backup_kind_of(file))
     throw unreadable{"it is an embedded cluster's backup, or a node's snapshot; the program that wrote such a backup "
-                     "checks and restores it, with troupe::node::restore"};
+                     "restores it, with "
+                     + file_advice::restore_call_of(*kind)};
   if (is_append_only_text(file))
     throw unreadable{"it is an append-only file, or its manifest; " + std::string{how_to_get_whole_file}};
   if (head.size() != head_bytes || !head.starts_with(magic)

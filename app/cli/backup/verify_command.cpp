@@ -1,5 +1,6 @@
-// `troupe backup --verify`: a whole restore, into memory.
+// `troupe backup --verify`: a whole restore, into memory. Of an embedded cluster's backup it checks the checksums.
 #include "app/cli/backup/backup_command.hpp"
+#include "app/cli/backup/file_advice.hpp"
 #include "app/cli/backup/mapped_file.hpp"
 #include "app/cli/backup/store_loader.hpp"
 #include "app/commands/rdb/rdb_writer.hpp"
@@ -8,6 +9,21 @@
 #include <iostream>
 
 namespace troupe {
+
+namespace {
+
+exit_code verify_embedded_backup(const std::string& path, backup_kind kind) try {
+  const auto last = check_backup(*real_file_system(), path, kind);
+  std::cout << in_plain(path, 400) << " is whole: a " << (kind == backup_kind::node ? "node" : "durable peer")
+            << "'s backup as of entry " << last.value() << ", for " << file_advice::restore_call_of(kind) << '\n';
+  return exit_code::ok;
+} catch (const std::runtime_error& wrong) {
+  std::cerr << "troupe backup: " << in_plain(wrong.what(), 800) << ". It begins as a file for "
+            << file_advice::restore_call_of(kind) << '\n';
+  return exit_code::failed;
+}
+
+} // namespace
 
 exit_code verify_backup(const std::string& path) {
   backup::store_loader loaded;
@@ -21,6 +37,8 @@ exit_code verify_backup(const std::string& path) {
   if (std::error_code failure; !file.trouble().empty())
     return refuse(std::filesystem::file_size(path, failure) == 0 ? exit_code::failed : exit_code::usage,
                   file.trouble());
+  if (const auto kind = backup_kind_of(file.bytes()))
+    return verify_embedded_backup(path, *kind);
   try {
     loaded.load(file.bytes(), false);
   } catch (const backup::unreadable& wrong) {

@@ -9,6 +9,7 @@
 #include "app/cli/standard_streams.hpp"
 #include "app/cli/tool_client.hpp"
 #include "app/connection/refusals.hpp"
+#include "messages/library_names.hpp"
 #include "messages/phrases.hpp"
 
 #include <nlohmann/json.hpp>
@@ -146,10 +147,15 @@ member_setup setup_of(tool_client& client, const member_settings& settings, cons
   return setup;
 }
 
+std::string invitation_words(const member_settings& settings) {
+  return "done: node " + std::to_string(settings.id)
+      + (settings.action == "replace" ? " has lost its old disk, and" : "")
+      + " is invited. Start it on a new directory";
+}
+
 void print_invitation(std::ostream& out, const member_settings& settings, const member_setup& asked,
                       const membership& members) {
-  out << "done: node " << settings.id << (settings.action == "replace" ? " has lost its old disk, and" : "")
-      << " is invited. Start it on a new directory, and add the other members' remaining settings:\n  "
+  out << invitation_words(settings) << ", and add the other members' remaining settings:\n  "
       << start_command(settings, asked, members) << std::endl;
   std::cerr << lone_founder_warning(asked, members) << overridden_limit_warning(asked);
   if (asked.tls != "off" || asked.tls_clients != "off")
@@ -160,10 +166,11 @@ void print_invitation(std::ostream& out, const member_settings& settings, const 
                                                : "Once it runs, troupe shard rebalance gives it shards.\n");
 }
 
-void print_move(tool_client& client, const member_settings& settings) {
+void print_move(tool_client& client, const member_settings& settings, bool is_embedded) {
   const auto address = to_string(settings.address);
-  std::cout << "done: node " << settings.id << " is at " << address << "; restart it with --listen "
-            << shell_word(address) << std::endl;
+  const auto advice = "restart it with --listen " + shell_word(address);
+  std::cout << "done: node " << settings.id << " is at " << address << "; "
+            << (is_embedded ? with_library_names(advice) : advice) << std::endl;
   for (const auto& row : member_rows(client))
     if (row.elements[2].text == address && row.elements[0].text != std::to_string(settings.id))
       std::cerr << "warning: node " << in_plain(row.elements[0].text)
@@ -180,6 +187,7 @@ exit_code run_member(const member_settings& settings) {
   if (invites(settings) && !file)
     make_stdout_private();
   tool_client client{settings.at, settings.access, settings.timeout};
+  client.allow_http(http_use::admin);
   // If what listens there does not even answer this, the change is certainly not made.
   const auto stays = [&](const node_status& each) {
     return (settings.action != "replace" && settings.action != "remove") || each.id.value() != settings.id;
@@ -196,6 +204,7 @@ exit_code run_member(const member_settings& settings) {
                     "not done: " + to_string(client.address()) + ": " + error_with_remedy(none->why)
                         + (none->reached || !client.has_connected() ? "" : "; --at takes a member's client address"));
   const auto* known = std::get_if<node_status>(&status);
+  const bool is_embedded = known != nullptr && known->is_embedded;
   if (settings.action == "replace"
       && !may_replace(client, settings, known != nullptr && !shard_table_text(*known).empty()))
     return end_with(exit_code::failed, "not done: the replacement was not confirmed");
@@ -208,13 +217,15 @@ exit_code run_member(const member_settings& settings) {
   if (settings.action == "list") {
     print_members(answer, known != nullptr ? known->leader : nobody, settings.output);
   } else if (settings.action == "move") {
-    print_move(client, settings);
+    print_move(client, settings, is_embedded);
   } else if (!invites(settings)) {
     std::cout << "done: node " << settings.id << (settings.action == "remove" ? " is removed\n" : " is a voter\n");
   } else if (file ? !file->write(answer.text + '\n') || !file->finish() : !(std::cout << answer.text << std::endl)) {
     return end_with(exit_code::failed,
                     "the node is invited, but its ticket cannot be written" + (file ? ": " + file->trouble() : "")
                         + "; give the command again");
+  } else if (is_embedded) {
+    (file ? std::cout : std::cerr) << invitation_words(settings) << ", with the ticket in config.ticket" << std::endl;
   } else {
     print_invitation(file ? std::cout : std::cerr, settings, setup_of(client, settings, known),
                      parse_ticket(answer.text).value_or(join_ticket{}).members);

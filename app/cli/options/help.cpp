@@ -157,6 +157,9 @@ Any node forwards the request to its leader.
 In a sharded cluster, --group names a data group, and --from all groups of a node. Only a member that can serve at once
 takes over. A group's first member asks for it back after ten minutes, or when it restarts.
 
+For a cluster that is embedded in a program, --at takes the addresses of its troupe::serve_http. Give that line's
+admin_secret with --password-file, or one of its admin_certificates with --tls-cert.
+
 Exit code 1 if it was refused or nobody took over, 3 if there is no leader, 4 if nothing answers.
 
 examples
@@ -191,6 +194,9 @@ Each needs --at. HOST:PORT is where the other nodes reach the member. A change n
 one, see troupe recover. A new node catches up first, and then becomes a voter by itself. Listing it in --peers does not
 add it. At a terminal, replace asks before it ends a healthy voter. In a sharded cluster, remove first moves the node's
 shards to the others.
+
+For a cluster that is embedded in a program, --at takes the addresses of its troupe::serve_http. Give that line's
+admin_secret with --password-file, or one of its admin_certificates with --tls-cert.
 
 The answer is done (exit code 0), not done (1; 4 if nothing listens), or unknown (6). After unknown, give the same command
 again. A new ticket for an id replaces an unused one.
@@ -276,6 +282,10 @@ Clients go on meanwhile. The file is an RDB file of version 10: `troupe restore`
 tools for its files. It is checked as it comes, durable when this ends, and readable by you alone.
 It also has the replicated settings, and the users with the hashes of their passwords.
 --keep spares the files of other clusters, and the last ones from before a loss of most data. It warns of them.
+
+For a cluster that is embedded in a program, --at takes the addresses of its troupe::serve_http. Give that line's
+admin_secret with --password-file, or one of its admin_certificates with --tls-cert. The file then has that program's
+state, and only that program restores it. --verify checks its checksums, and --keep is refused.
 
 Exit code 3 if there is no leader, 4 if nothing answers.
 
