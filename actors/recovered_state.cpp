@@ -48,7 +48,7 @@ std::function<void(log_index)> check_recovered_state(file_system& files, const s
                             + entry_and_term(at)
                             + ". Nothing was changed. Keep the state's files: call node::adopt_state on a copy of "
                               "them, start that lone node, and call node::backup. Then make the new cluster with "
-                              "node::restore. See docs/develop/operate.md",
+                              "node::restore. See docs/develop/production.md",
                         damage::none};
   return [&files, directory, end = last->index, is_removed = false](log_index next) mutable {
     if (next > end && !std::exchange(is_removed, true))

@@ -20,7 +20,7 @@ troupe_suite_needs(migration troupe disk_shim sql_node lock_server lock_server_1
                    replicated_counter)
 troupe_suite_needs(http troupe disk_shim)
 troupe_suite_needs(browser troupe disk_shim)
-troupe_suite_needs(manual lock_server lock_client troupe raft_peer replicated_counter failover_test kv_server kv_client)
+troupe_suite_needs(manual lock_server lock_server_1 lock_client troupe raft_peer replicated_counter failover_test kv_server kv_client)
 troupe_suite_needs(examples examples_tests)
 troupe_suite_needs(installed troupe troupe_library troupe_stage_library troupe_http_library)
 troupe_suite_needs(released suite_installed process_tests persistence_tests)

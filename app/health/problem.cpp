@@ -25,7 +25,7 @@ action_words words_of(remedy action) {
   case remedy::reload_certificates: return {"send that node SIGHUP", "call reload_certificates there"};
   case remedy::remove_member: return {"run troupe member remove", "call change_members to remove node"};
   case remedy::replace_member: return {"see troupe member --help", "call change_members to replace it"};
-  case remedy::recover: return {"see troupe recover --help", "see docs/develop/operate.md"};
+  case remedy::recover: return {"see troupe recover --help", "see docs/develop/production.md"};
   case remedy::back_up_and_replace:
     return {"back up now with troupe backup, and do not restart that node; then run troupe member replace",
             "back up now with node::backup, and do not restart that node; then call change_members to replace node"};

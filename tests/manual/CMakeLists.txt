@@ -5,5 +5,5 @@ function(troupe_manual_test class name)
 endfunction()
 
 troupe_manual_test(Commands "the commands of the README and of docs/start work")
-troupe_manual_test(Embedded "the pages on remote clients and on operating an embedded cluster work")
+troupe_manual_test(Embedded "the pages on remote clients and on production work")
 troupe_manual_test(References "references are current, and broken links are found")

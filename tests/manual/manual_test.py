@@ -91,8 +91,8 @@ class Embedded(Pages):
     def test_a_remote_client_survives_a_frozen_and_a_dead_host(self) -> None:
         self.follow("docs/develop/remote-clients.md")
 
-    def test_transfer_members_backup_restore_and_recovery(self) -> None:
-        self.follow("docs/develop/operate.md")
+    def test_the_page_on_production(self) -> None:
+        self.follow("docs/develop/production.md")
 
     def test_the_remote_client_is_the_example(self) -> None:
         source = "".join((TOP / "examples/locks" / name).read_text() for name in ("protocol.hpp", "lock_client.cpp"))
