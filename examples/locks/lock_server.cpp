@@ -106,6 +106,7 @@ int main(int argc, char** argv) try {
   config.options.snapshots.log_entries = 500; // The state is small, so snapshots and hashes are cheap.
   config.options.state_hash_entries = 100;
   config.reads = {troupe::read_policy::kind::local};
+  config.max_feature_level = 7; // The clients' handles need it. An older cluster rises to it.
   config.ticket = variable("LOCKS_TICKET");
   if (std::getenv("LOCKS_HOLD_BACK") != nullptr)
     config.max_program_version = 1;

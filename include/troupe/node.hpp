@@ -110,7 +110,7 @@ struct node_config {
   /// Holds the cluster back at this program version and at its feature level, so that hosts can still return to that
   /// version's program. One host with it is enough. By default the cluster switches once all members know a version.
   program_version max_program_version = 65'535;
-  /// Serves metrics, probes, the status and the live view. Set it to `serve_http(...)` of http.hpp.
+  /// Serves metrics, probes, the status, the live view and operators. Set it to `serve_http(...)` of http.hpp.
   observer_maker http = {};
   /// Which replica answers this node's reads. By default the leader's. A `sharded_node` takes only the default.
   read_policy reads = {};
@@ -206,7 +206,7 @@ public:
   log_index backup(const std::string& path);
 
   /// Writes the data directories of a new cluster from the backup at `path`, and returns the backup's index.
-  /// Call it once for all members. Each directory must be empty or missing. See docs/develop/operate.md.
+  /// Call it once for all members. Each directory must be empty or missing. See docs/develop/production.md.
   /// If `program` is given, the backup must fit its versions and layout. Effect ids go on above `agenda::id_floor`.
   /// Throws `std::invalid_argument` for bad members, and `std::runtime_error` for an unusable file or directory.
   static log_index restore(const std::string& path, const std::map<peer_id, std::string>& directories,
@@ -215,7 +215,7 @@ public:
   /// Writes the data directory of a new cluster of one for the state on disk that `machine` has, and returns its index.
   /// It is the last resort if that state's log is lost. Start a node with the same `config`, and take a `backup`.
   /// `config.peers` names only this node, and the directory must be empty or missing. No node may be using `machine`.
-  /// Timers, effects, level and version stay. Effect ids go on above `agenda::id_floor`. See docs/develop/operate.md.
+  /// Timers, effects, level and version stay. Effect ids go on above `agenda::id_floor`. See docs/develop/production.md.
   /// Throws `std::invalid_argument` for a bad `config`, and `std::runtime_error` for an unusable state or directory.
   static log_index adopt_state(const node_config& config, state_machine& machine);
 

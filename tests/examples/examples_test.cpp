@@ -212,7 +212,7 @@ TEST_CASE_FIXTURE(three_processes, "The replicated counter counts at any host, a
   CHECK((value_at(2) == "5" || sum != "5"));
 }
 
-TEST_CASE_FIXTURE(lock_cluster, "Plain CAF clients keep their locks while the leader is killed, and leases end") {
+TEST_CASE_FIXTURE(lock_cluster, "Remote clients keep their locks while the leader is killed, and leases end") {
   for (std::size_t i = 0; i < 3; ++i)
     start_server(i);
   const auto first = await_leader();
@@ -316,7 +316,7 @@ TEST_CASE_FIXTURE(three_processes, "The key/value service loses and doubles no a
     CHECK(reader.ask(std::string{"get "} + key) == expected);
 }
 
-TEST_CASE_FIXTURE(lock_cluster, "A plain CAF client on another host keeps its lock while the leader is killed") {
+TEST_CASE_FIXTURE(lock_cluster, "A client on another host keeps its lock while the leader is killed") {
   if (const auto why = testing::no_network_because())
     return static_cast<void>(std::printf("skipped: this test needs network namespaces: %s\n", why->c_str()));
   const testing::host_network network{2};

@@ -92,8 +92,8 @@ class Locks(Case):
         self.assertTrue(files() == before)
 
         self.assertEqual((ada("acquire printer 3600000"), bob("holder printer")), ("token 1", "ada"))
-        ada_process.kill()
-        wait_for(lambda: bob("holder printer") == "nobody", "the lock of the killed holder")
+        ada_process.stdin.close()
+        wait_for(lambda: bob("holder printer") == "nobody", "the lock of the holder that has exited")
         self.assertEqual(bob("holder 0"), "bob")
 
     def test_an_embedded_node_serves_probes_and_the_page_to_loopback(self):
