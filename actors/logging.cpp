@@ -63,7 +63,9 @@ std::string_view missing_pairs(std::string_view line, std::string_view label) {
 
 void labelled_logger::write(spdlog::level::level_enum level, fmt::string_view format, fmt::format_args args) const {
   auto line = fmt::vformat(format, args);
-  if (!has_server_names)
+  // The value of `what` is a program's own exception, and stays as it is.
+  const bool quotes_program = std::string_view{format.data(), format.size()}.ends_with(" what={}");
+  if (!has_server_names && !quotes_program)
     line = with_library_names(std::move(line));
   if (const auto label = log_scope::label())
     if (const auto pairs = missing_pairs(line, *label); !pairs.empty())

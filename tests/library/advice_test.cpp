@@ -3,6 +3,7 @@
 #include "actors/members/remedies.hpp"
 #include "messages/library_names.hpp"
 #include "tests/library/jobs.hpp"
+#include "tests/library/log_lines.hpp"
 #include "tests/library/nodes.hpp"
 #include "troupe/durable_peer.hpp"
 #include "troupe/shards.hpp"
@@ -109,6 +110,16 @@ TEST_CASE("The exceptions and the log of a node and a durable peer advise what t
   exchange_logs(before);
   CHECK(log.str().find("call change_members at a member to add node 3") != std::string::npos);
   CHECK_FALSE(names_the_server(log.str()));
+}
+
+TEST_CASE("The log quotes a program's exception as it is") {
+  nodes_of<> one{1};
+  const log_lines log;
+  one.start(0, std::make_shared<counter>()).submit("1", [](const outcome&) {
+    throw std::runtime_error{"missing --peers"};
+  });
+  REQUIRE(eventually([&] { return log.count("callback_threw") > 0; }));
+  CHECK(log.count("missing --peers") == 1);
 }
 
 TEST_CASE("After a wrong clock, the log asks for a higher feature level only below level 2") {
