@@ -19,8 +19,9 @@ namespace troupe {
 
 /// The handle delegates each request to its session's actor.
 struct handle_request {
+  std::uint64_t actor = 0;
   std::size_t signature = 0;
-  std::string fields;
+  std::string fields = {};
 };
 struct handle_due {
   instant due;
@@ -35,6 +36,7 @@ struct host_probed {
 TROUPE_LOCAL_MESSAGE(handle_request)
 TROUPE_LOCAL_MESSAGE(handle_due)
 TROUPE_LOCAL_MESSAGE(host_probed)
+TROUPE_LOCAL_MESSAGE(handle_event::actor_exited)
 TROUPE_LOCAL_MESSAGE(handle_event::released)
 
 namespace troupe {
@@ -43,10 +45,11 @@ namespace {
 
 using client_signatures = std::vector<typed_parts::client_signature>;
 
-class handle_front final : public caf::event_based_actor {
+/// It also reports its senders' exits. So an exit follows that sender's last request through one mailbox.
+class handle_front final : public seam::actor<caf::event_based_actor> {
 public:
   handle_front(caf::actor_config& config, caf::actor session, client_signatures signatures)
-      : event_based_actor{config}, session_{std::move(session)}, signatures_{std::move(signatures)} {}
+      : seam::actor<caf::event_based_actor>{config}, session_{std::move(session)}, signatures_{std::move(signatures)} {}
 
   [[nodiscard]] const char* name() const override { return "troupe.handle"; }
 
@@ -60,7 +63,17 @@ public:
   caf::behavior make_behavior() override {
     set_error_handler([](caf::scheduled_actor*, caf::error&) {});
     set_default_handler([this](caf::scheduled_actor*, seam::default_input& message) { return take(message); });
+    set_down_handler([this](const caf::down_msg& m) {
+      if (const auto sender = senders_.extract(m.source))
+        send(session_,
+             handle_event::actor_exited{sender.mapped(), m.reason ? compat::render(system(), m.reason) : "normal"});
+    });
     return {[](handle_due) {}}; // An actor without a handler would end.
+  }
+
+  void on_end() override {
+    for (const auto& [sender, number] : std::exchange(senders_, {}))
+      demonitor(sender);
   }
 
 private:
@@ -68,6 +81,7 @@ private:
     const auto& message = seam::content_of(input);
     for (handle_request next; message.size() == 1 && next.signature < signatures_.size(); ++next.signature)
       if (signatures_[next.signature].encode(message, next.fields)) {
+        next.actor = number_of(current_sender());
         delegate(session_, std::move(next));
         return caf::delegated<caf::message>{};
       }
@@ -76,10 +90,22 @@ private:
     return caf::make_error(caf::sec::invalid_argument, current_exception_text());
   }
 
+  std::uint64_t number_of(const caf::strong_actor_ptr& sender) {
+    if (!sender)
+      return 0;
+    const auto [known, is_new] = senders_.try_emplace(sender->address(), last_sender_ + 1);
+    if (is_new)
+      ++last_sender_, monitor(sender);
+    return known->second;
+  }
+
   caf::actor session_;
   client_signatures signatures_;
+  std::map<caf::actor_addr, std::uint64_t> senders_;
+  std::uint64_t last_sender_ = 0;
 };
 
+/// It has a thread of its own. So its signs of life leave while the program's actors keep all workers busy.
 class handle_session final : public with_turns<caf::event_based_actor> {
 public:
   handle_session(caf::actor_config& config, caf::actor middleman, std::vector<endpoint> addresses,
@@ -102,6 +128,7 @@ public:
           if (protocol == handle_protocol && current_sender() && from != hosts_.end())
             step(handle_event::received{static_cast<std::size_t>(from - hosts_.begin()), bytes});
         },
+        [this](handle_event::actor_exited& m) { step(std::move(m)); },
         [this](handle_event::released m) { step(m); },
         [this](handle_due m) { step(handle_event::timer{m.due}); },
         [this](const host_probed& m) { m.found ? connect_to(m.host, *m.found) : lose(m.host, m.found.error()); },
@@ -109,8 +136,10 @@ public:
   }
 
   void on_end() override {
-    probes_->cancel();
-    hosts_.clear();
+    std::exchange(probes_, nullptr)->cancel(); // A timer may keep this actor for long.
+    for (const auto& each : std::exchange(hosts_, {}))
+      if (each)
+        demonitor(each.address());
     middleman_ = nullptr;
   }
 
@@ -120,26 +149,17 @@ private:
     std::size_t signature = 0;
   };
 
-  /// A frozen host accepts a connection, and then never replies.
+  /// A host may freeze right after its probe.
   static constexpr std::chrono::seconds reply_timeout{10};
 
   caf::response_promise take(handle_request& m) {
-    std::uint64_t actor = 0;
-    if (const auto& sender = current_sender()) {
-      const auto [known, is_new] = senders_.try_emplace(sender->address(), last_sender_ + 1);
-      if (is_new)
-        ++last_sender_, monitor(sender);
-      actor = known->second;
-    }
     auto promise = make_response_promise();
     waiting_.emplace(++last_waiter_, waiting_request{promise, m.signature});
-    step(handle_event::request{last_waiter_, actor, m.signature, std::move(m.fields)});
+    step(handle_event::request{last_waiter_, m.actor, m.signature, std::move(m.fields)});
     return promise;
   }
 
   void note_down(const caf::down_msg& m) {
-    if (const auto sender = senders_.extract(m.source))
-      step(handle_event::actor_exited{sender.mapped(), m.reason ? compat::render(system(), m.reason) : "normal"});
     for (std::size_t host = 0; host < hosts_.size(); ++host)
       if (hosts_[host] && hosts_[host].address() == m.source)
         lose(host, "its connection has ended");
@@ -198,9 +218,7 @@ private:
               step(handle_event::connected{host});
             },
             [this, host](const caf::error& why) {
-              lose(host,
-                   why == caf::sec::request_timeout ? "it accepts connections, but does not reply"
-                                                    : compat::render(system(), why));
+              lose(host, why == caf::sec::request_timeout ? "it does not reply" : compat::render(system(), why));
             });
   }
 
@@ -225,8 +243,6 @@ private:
   std::unique_ptr<handle_core> core_;
   std::shared_ptr<prober> probes_;
   std::vector<caf::actor> hosts_; ///< Null while not connected.
-  std::map<caf::actor_addr, std::uint64_t> senders_;
-  std::uint64_t last_sender_ = 0;
   std::unordered_map<std::uint64_t, waiting_request> waiting_;
   std::uint64_t last_waiter_ = 0;
 };
@@ -252,7 +268,7 @@ caf::actor typed_parts::spawn_handle(caf::actor_system& system, caf::actor middl
   for (const auto& each : signatures)
     names.push_back(each.name);
   const logger_guard guard;
-  const auto session = system.spawn<handle_session>(
+  const auto session = system.spawn<handle_session, caf::detached>(
       std::move(middleman), std::move(parsed), signatures,
       std::make_unique<handle_core>(addresses, std::move(names), options.timeout), std::make_shared<prober>());
   auto front = system.spawn<handle_front>(session, std::move(signatures));

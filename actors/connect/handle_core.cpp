@@ -1,5 +1,6 @@
 #include "actors/connect/handle_core.hpp"
 
+#include "messages/client_sessions.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/numbers.hpp"
 
@@ -37,6 +38,8 @@ void handle_core::handle(handle_event::actor_exited&& exit) {
 }
 
 void handle_core::sort_arrivals() {
+  if (session_ == 0 && !arrivals_.empty() && hosts_.are_all_foreign()) // The hosts may have gone back to release 0.8.
+    has_status_ = false;
   for (; !arrivals_.empty(); arrivals_.pop_front()) {
     auto& entry = arrivals_.front().entry;
     if (has_status_)
@@ -63,6 +66,7 @@ void handle_core::sort(unsorted next) {
   if (signature)
     entry.content.insert(0, tags_[*signature]);
   if (!is_read_message(entry.content)) {
+    check_idle_session();
     auto& last = last_commands_[entry.actor];
     last = commands_.add(std::move(entry));
     return;
@@ -70,6 +74,13 @@ void handle_core::sort(unsorted next) {
   entry.step = session_step::read;
   const auto last = last_commands_.find(entry.actor);
   held_reads_.emplace(last != last_commands_.end() ? last->second : 0, std::move(entry));
+}
+
+// A command in an ended session would be uncertain if its host failed. So a step without effect goes first.
+void handle_core::check_idle_session() {
+  constexpr std::chrono::microseconds long_idle{client_sessions::timeout / 2};
+  if (session_ != 0 && now_ - session_used_at_ >= long_idle && session_check_ < commands_.first())
+    session_check_ = commands_.add({session_step::exit});
 }
 
 void handle_core::release_reads() {
@@ -183,6 +194,7 @@ void handle_core::receive(const host_answer& answer) {
   const bool is_unknown = is_verdict(answer, session_verdict::unknown_session);
   if (!answer.refused && !is_unknown && !is_verdict(answer, session_verdict::out_of_sequence)) {
     line.progress_at = now_;
+    session_used_at_ = &line == &commands_ ? now_ : session_used_at_;
     next_pause_ = {};
     hindrance_ = {refusal::no_leader, {}};
     if (is_verdict(answer, session_verdict::reply_dropped))
@@ -213,6 +225,7 @@ void handle_core::receive_session(const host_answer& answer) {
     number_reader in{answer.content};
     static_cast<void>(in.next());
     session_ = in.next();
+    session_used_at_ = now_;
   } else if (answer.to.attempt != attempt_) {
     return;
   } else if (is_full || is_lasting(answer)) {
@@ -319,8 +332,9 @@ void handle_core::add_requests(request_line& line, std::string& bytes) {
   constexpr std::size_t most_sent_bytes = std::size_t{2} << 20;
   for (auto& number = line.next_to_send; number < line.window_end(); ++number) {
     auto& entry = line.at(number);
-    const bool is_behind_gap = entry.end == entry_fate::skipped && &line == &commands_;
-    if (is_behind_gap || (sent_bytes_ >= most_sent_bytes && number != line.first()))
+    const bool is_behind_check = number > session_check_ && line.first() <= session_check_;
+    const bool must_wait = &line == &commands_ && (entry.end == entry_fate::skipped || is_behind_check);
+    if (must_wait || (sent_bytes_ >= most_sent_bytes && number != line.first()))
       return;
     if (entry.end != entry_fate::open)
       continue;

@@ -106,6 +106,7 @@ private:
 
   void sort_arrivals();
   void sort(unsorted next);
+  void check_idle_session();
   void end_overdue();
   void release_reads();
   void finish(handle_entry& entry, handle_entry::fate end, outcome how);
@@ -137,7 +138,9 @@ private:
   std::map<std::uint64_t, std::uint64_t> last_commands_;  ///< Of each actor.
 
   std::uint64_t session_ = 0;
-  bool is_session_over_ = false; ///< A host has reported that. The attempt's other answers are still awaited.
+  instant session_used_at_{};
+  std::uint64_t session_check_ = 0; ///< Later commands wait until this one has shown that the session still exists.
+  bool is_session_over_ = false;    ///< A host has reported that. The attempt's other answers are still awaited.
 
   std::uint64_t attempt_ = 1;
   std::optional<std::size_t> target_; ///< The host of this attempt, once it has sent anything.

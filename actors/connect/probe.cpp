@@ -25,6 +25,7 @@ void prober::cancel() const {
   ::eventfd_write(cancelled_, 1);
 }
 
+// The kernel of a frozen host accepts connections, too. So a probe waits for the first bytes of CAF's handshake.
 std::expected<endpoint, std::string> prober::probe(const endpoint& where) const {
   constexpr int most_milliseconds = 3000;
   const auto resolved = resolve_addresses(where);
@@ -37,7 +38,7 @@ std::expected<endpoint, std::string> prober::probe(const endpoint& where) const 
       trouble = *why;
       continue;
     }
-    std::array<pollfd, 2> waits{{{std::get<int>(begun), POLLOUT, 0}, {cancelled_, POLLIN, 0}}};
+    std::array<pollfd, 2> waits{{{std::get<int>(begun), POLLIN, 0}, {cancelled_, POLLIN, 0}}};
     while (::poll(waits.data(), waits.size(), most_milliseconds) < 0 && errno == EINTR) {
     }
     int fault = ETIMEDOUT;
@@ -46,7 +47,7 @@ std::expected<endpoint, std::string> prober::probe(const endpoint& where) const 
     ::close(waits[0].fd);
     if (fault == 0)
       return parse_endpoint(to_string(address)).value_or(where);
-    trouble = std::generic_category().message(fault);
+    trouble = fault == ETIMEDOUT ? "it does not reply" : std::generic_category().message(fault);
   }
   return std::unexpected{trouble};
 }

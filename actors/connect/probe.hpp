@@ -17,7 +17,7 @@ public:
   prober(const prober&) = delete;
   prober& operator=(const prober&) = delete;
 
-  /// Returns the first numeric address of `where` that accepts a connection, or why there is none.
+  /// Returns the first numeric address of `where` that greets a connection, or why there is none.
   /// It waits for the name service, and three seconds for each address.
   [[nodiscard]] std::expected<endpoint, std::string> probe(const endpoint& where) const;
   /// From now on, no probe waits for an address.

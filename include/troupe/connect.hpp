@@ -88,7 +88,9 @@ struct client_signature {
 ///
 /// When the last copy of the handle is gone, its open requests finish. Then its session and its monitors end.
 /// The destructor of `system` waits for that, and for the cluster's confirmation two seconds at most.
+/// So drop the handle before you wait for all actors. Each handle has one thread, and a connection to each host.
 /// Throws `std::invalid_argument` for a bad address or timeout, or without a middleman.
+/// Throws `std::system_error` if the process has no thread or descriptor left.
 template <class Handle>
 [[nodiscard]] Handle connect(caf::actor_system& system, const std::vector<std::string>& addresses,
                              const connect_options& options = {}) {

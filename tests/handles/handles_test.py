@@ -104,7 +104,8 @@ class Sums(unittest.TestCase):
         self.leader()
         self.hosts[0].child.send_signal(signal.SIGSTOP)
         client = self.client(hole.getsockname()[1], *self.ports)
-        self.assertEqual([client.ask("add 10 1"), client.ask("get")], ["added", "10"])
+        self.assertEqual([client.ask("add 10 1"), client.ask("visit 200")], ["added", "210"])
+        wait_for(lambda: len(os.listdir(f"/proc/{client.child.pid}/fd")) < 30, "the descriptors of ended handles")
         client.child.stdin.close()
         self.assertEqual(client.child.wait(PATIENCE), 0)
 
@@ -120,6 +121,11 @@ class Sums(unittest.TestCase):
         wait_for(lambda: reader.ask("downs") != EXITED, "the silence")
         frozen.child.send_signal(signal.SIGCONT)
         self.assertEqual([frozen.ask("add 1 1"), reader.ask("downs")], ["added", EXITED + SILENT])
+
+    def test_a_client_whose_workers_are_all_busy_keeps_its_monitor(self):
+        self.start(0, 1, 2)
+        client = self.client()
+        self.assertEqual([client.ask(line) for line in ("watch", "busy 12", "downs")], ["1", "rested", "0"])
 
     def test_a_client_runs_through_a_restore(self):
         self.start(0, 1, 2)

@@ -2,12 +2,13 @@
 //
 //   sums host ID DIR PORT LEVEL ADDRESS-OF-1 ...     backup FILE | snapshots | leads
 //   sums restore FILE DIR-OF-1 ...
-//   sums client ADDRESS ...                          add COUNT UNDER-WAY | get | watch | downs | visit COUNT
-//   sums plain PORT                                  the same, through `remote_actor`
+//   sums client ADDRESS ...                          add COUNT UNDER-WAY | get | watch | downs | visit COUNT | busy
+//   SECONDS sums plain PORT                                  the same, through `remote_actor`
 #include "troupe/connect.hpp"
 
 #include <iostream>
 #include <print>
+#include <thread>
 
 namespace {
 
@@ -83,6 +84,17 @@ std::string add(caf::actor_system& system, const sum_actor& sums, std::int64_t c
   return tally.trouble.empty() ? "added" : tally.trouble;
 }
 
+/// Blocks all workers of the actor system for that time.
+std::string keep_busy(caf::actor_system& system, std::chrono::seconds span) {
+  const auto until = std::chrono::steady_clock::now() + span;
+  const caf::scoped_actor self{system};
+  std::vector<caf::actor> all(std::size_t{4} * std::thread::hardware_concurrency() + 4);
+  for (auto& each : all)
+    each = system.spawn([until](caf::event_based_actor*) { std::this_thread::sleep_until(until); });
+  self->wait_for(all);
+  return "rested";
+}
+
 void client(caf::actor_system& system, const std::function<sum_actor()>& connect) {
   const auto sums = connect();
   const caf::scoped_actor self{system};
@@ -97,6 +109,8 @@ void client(caf::actor_system& system, const std::function<sum_actor()>& connect
     std::string line;
     if (int count = 0, under_way = 0; verb == "add" && std::cin >> count >> under_way)
       line = add(system, sums, count, under_way);
+    else if (verb == "busy" && std::cin >> count)
+      line = keep_busy(system, std::chrono::seconds{count});
     else if (verb == "visit" && std::cin >> count) // Each visitor has a handle of its own.
       for (; count > 0; --count)
         line = ask(connect(), std::int64_t{1});

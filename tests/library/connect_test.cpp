@@ -88,18 +88,24 @@ TEST_CASE_FIXTURE(two_systems,
 TEST_CASE_FIXTURE(two_systems, "A handle finishes what was sent before its end, and its monitors watch single actors") {
   start();
   const auto direct = [&] { return *caf::make_function_view(replica->actor())(caf::get_atom_v); };
+  std::string expected = "a";
   {
     const auto handle = connect<shelf_actor>(client, addresses);
     CHECK(ask<bool>(handle, caf::put_atom_v) == true);
-    {
-      const caf::scoped_actor brief{client};
-      brief->send(handle, std::string{"a"});
-      brief->send(handle, caf::put_atom_v);
+    self->send(handle, std::string{"a"});
+    for (int round = 0; round < 20; ++round) { // An exit follows the actor's last command.
+      {
+        const caf::scoped_actor brief{client};
+        CHECK(ask<std::string>(handle, caf::get_atom_v) == expected);
+        brief->request(handle, patience, caf::put_atom_v).receive([](bool) {}, [](const caf::error&) {});
+        brief->send(handle, std::string{"done"});
+      }
+      expected += "done<normal>";
+      REQUIRE(eventually([&] { return direct().size() == expected.size(); }));
     }
-    CHECK(eventually([&] { return direct() == "a<normal>"; }));
     caf::anon_send(handle, std::string{"b"});
   }
-  CHECK(eventually([&] { return direct() == "a<normal>b<its handle has ended>"; }));
+  CHECK(eventually([&] { return direct() == expected + "b<its handle has ended>"; }));
 }
 
 TEST_CASE_FIXTURE(two_systems, "A handle waits for slow commands while they finish, and each runs once") {

@@ -60,6 +60,17 @@ TEST_CASE("A client that idles for a day runs its next command once, and one wit
   CHECK(cluster.applied(cluster.leader()).size() == 4);
 }
 
+TEST_CASE("A client whose session has ended survives a frozen host at its next command") {
+  for (const auto frozen : {1U, 2U, 3U}) {
+    sum_cluster cluster;
+    const auto client = cluster.connect();
+    CHECK(cluster.request(1, client) == 1);
+    cluster.advance(11min);
+    cluster.disconnect(client, peer_id{frozen});
+    CHECK(cluster.request(1, client) == 2);
+  }
+}
+
 TEST_CASE("A crashed client's monitor ends in silence, but only after a whole silence under one leader") {
   sum_cluster cluster;
   const auto client = cluster.connect();
