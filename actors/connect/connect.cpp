@@ -218,7 +218,7 @@ private:
               step(handle_event::connected{host});
             },
             [this, host](const caf::error& why) {
-              lose(host, why == caf::sec::request_timeout ? "it does not reply" : compat::render(system(), why));
+              lose(host, "it is no published actor's port, or has just failed: " + compat::render(system(), why));
             });
   }
 

@@ -47,7 +47,8 @@ std::expected<endpoint, std::string> prober::probe(const endpoint& where) const 
     ::close(waits[0].fd);
     if (fault == 0)
       return parse_endpoint(to_string(address)).value_or(where);
-    trouble = fault == ETIMEDOUT ? "it does not reply" : std::generic_category().message(fault);
+    trouble = fault == ETIMEDOUT ? "it does not reply, or is no published actor's port"
+                                 : std::generic_category().message(fault);
   }
   return std::unexpected{trouble};
 }

@@ -132,9 +132,12 @@ routed routes::route_admin(const request& what, const caller& from) const {
   admin_call call{
       {}, operator_of(from, has_token ? std::optional{what.authorization.substr(scheme.size())} : std::nullopt)};
   if (call.user.empty()) {
-    auto refusal = text_response(401,
-                                 "only an operator may do that; give the node's admin_secret with --password-file, or "
-                                 "one of its admin_certificates with --tls-cert and --tls-key");
+    const bool has_wrong_secret = has_token && what.authorization.size() > scheme.size();
+    auto refusal = text_response(
+        401,
+        has_wrong_secret ? "only an operator may do that, and this secret is not the node's admin_secret"
+                         : "only an operator may do that; give the node's admin_secret with "
+                           "--password-file, or one of its admin_certificates with --tls-cert and --tls-key");
     refusal.headers.emplace_back("WWW-Authenticate", "Bearer");
     return refusal;
   }

@@ -137,6 +137,8 @@ class Locks(Case):
         (self.folder / "piped").write_bytes(piped.stdout)
         Process(self, [PROGRAMS / "lock_server", "restore", "piped", "new"]).require_end(0, "restored up to entry")
         self.troupe("member", "remove", 1, *flags[:2]).require_end(1, "only an operator may do that")
+        (self.folder / "wrong").write_text("another secret of enough bytes")
+        self.troupe("member", "remove", 1, *flags[:3], "wrong").require_end(1, "this secret is not the node's")
         self.troupe("member", "remove", 1, *flags).require_end(0, "node 1 is removed")
 
 
