@@ -7,7 +7,7 @@
 #include "actors/link/url_password.hpp"
 #include "actors/loop/calling_thread.hpp"
 #include "actors/loop/stray_messages.hpp"
-#include "actors/loop/turns.hpp"
+#include "actors/placement.hpp"
 #include "messages/program_version.hpp"
 
 #include <map>
@@ -106,11 +106,11 @@ private:
 };
 
 /// It has a thread of its own. So its signs of life leave while the program's actors keep all workers busy.
-class handle_session final : public with_turns<caf::event_based_actor> {
+class handle_session final : public on_loop<caf::event_based_actor> {
 public:
   handle_session(caf::actor_config& config, caf::actor middleman, std::vector<endpoint> addresses,
                  client_signatures signatures, std::unique_ptr<handle_core> core, std::shared_ptr<prober> probes)
-      : with_turns{config}, middleman_{std::move(middleman)}, addresses_{std::move(addresses)},
+      : on_loop{config}, middleman_{std::move(middleman)}, addresses_{std::move(addresses)},
         signatures_{std::move(signatures)}, core_{std::move(core)}, probes_{std::move(probes)},
         hosts_(addresses_.size()) {}
 
@@ -131,12 +131,15 @@ public:
         [this](handle_event::actor_exited& m) { step(std::move(m)); },
         [this](handle_event::released m) { step(m); },
         [this](handle_due m) { step(handle_event::timer{m.due}); },
-        [this](const host_probed& m) { m.found ? connect_to(m.host, *m.found) : lose(m.host, m.found.error()); },
+        [this](const host_probed& m) {
+          if (!has_ended_)
+            m.found ? connect_to(m.host, *m.found) : lose(m.host, m.found.error());
+        },
     };
   }
 
   void on_end() override {
-    std::exchange(probes_, nullptr)->cancel(); // A timer may keep this actor for long.
+    std::exchange(probes_, nullptr)->cancel(); // The middleman may keep this actor for long.
     for (const auto& each : std::exchange(hosts_, {}))
       if (each)
         demonitor(each.address());
@@ -167,19 +170,27 @@ private:
 
   template <class Event>
   void step(Event event) {
-    execute(core_->step(std::move(event), clock().now()));
+    if (!has_ended_)
+      execute(core_->step(std::move(event), clock().now()));
     request_end_of_turn();
   }
 
-  void end_turn() override { execute(core_->step(handle_event::flush{}, clock().now())); }
+  // An actor system of CAF 0.17 never ends if its middleman is connecting then. So this actor outlasts its connects.
+  void end_turn() override {
+    if (!has_ended_)
+      execute(core_->step(handle_event::flush{}, clock().now()));
+    if (has_ended_ && connects_ == 0)
+      quit();
+  }
 
   void execute(handle_output out) {
     for (auto& each : out.messages)
       each.may_be_rejected ? ask(each) : send(hosts_[each.host], handle_protocol, std::move(each.bytes));
     for (const auto& [waiter, how] : out.replies)
       reply(waiting_.extract(waiter).mapped(), how);
-    if (out.has_ended)
-      return quit();
+    has_ended_ = out.has_ended;
+    if (has_ended_)
+      return;
     for (const auto host : out.dials)
       probe(host);
     if (out.timer)
@@ -209,15 +220,18 @@ private:
   }
 
   void connect_to(std::size_t host, const endpoint& where) {
+    ++connects_;
     request(middleman_, reply_timeout, caf::connect_atom_v, where.host, where.port)
         .then(
             [this, host](const caf::node_id&, const caf::strong_actor_ptr& found, const std::set<std::string>&) {
+              --connects_;
               if (!found)
                 return lose(host, "no actor is published there");
               monitor(hosts_[host] = caf::actor_cast<caf::actor>(found));
               step(handle_event::connected{host});
             },
             [this, host](const caf::error& why) {
+              --connects_;
               lose(host, "it is no published actor's port, or has just failed: " + compat::render(system(), why));
             });
   }
@@ -245,6 +259,8 @@ private:
   std::vector<caf::actor> hosts_; ///< Null while not connected.
   std::unordered_map<std::uint64_t, waiting_request> waiting_;
   std::uint64_t last_waiter_ = 0;
+  std::size_t connects_ = 0; ///< Those that the middleman has not replied to.
+  bool has_ended_ = false;
 };
 
 } // namespace
@@ -268,8 +284,8 @@ caf::actor typed_parts::spawn_handle(caf::actor_system& system, caf::actor middl
   for (const auto& each : signatures)
     names.push_back(each.name);
   const logger_guard guard;
-  const auto session = system.spawn<handle_session, caf::detached>(
-      std::move(middleman), std::move(parsed), signatures,
+  const auto session = spawn_at<handle_session, caf::actor>(
+      system, placement::detached, std::move(middleman), std::move(parsed), signatures,
       std::make_unique<handle_core>(addresses, std::move(names), options.timeout), std::make_shared<prober>());
   auto front = system.spawn<handle_front>(session, std::move(signatures));
   front->attach_functor([session] { caf::anon_send(session, handle_event::released{}); });

@@ -109,6 +109,17 @@ class Sums(unittest.TestCase):
         client.child.stdin.close()
         self.assertEqual(client.child.wait(PATIENCE), 0)
 
+    def test_a_client_exits_at_any_moment_of_its_dials(self):
+        self.start(0, 1, 2)
+        self.leader()
+        dead = free_port()
+        for count in range(150):
+            client = self.client(*self.ports, dead)
+            client.send(["", "get", "add 1 1"][count % 3])
+            client.child.stdin.close()
+            self.assertEqual(client.child.wait(PATIENCE), 0)
+            client.kill()
+
     def test_monitors_end_at_an_exit_or_in_silence(self):
         self.start(0, 1, 2)
         leaving, frozen, idle = self.client(), self.client(), self.client()
