@@ -117,7 +117,7 @@ private:
     const auto piece =
         caller_.fetch<piece_fetched>(fetch_piece{backup_reader, {}, 0, index, offset_, bytes_at_once},
                                      [&](const piece_fetched& m) { return m.index == index && m.offset == offset_; });
-    if (piece.bytes.size() == 0)
+    if (piece.bytes.empty())
       throw std::runtime_error{"this node's snapshot is damaged, or the leader's has replaced it; try another node"};
     offset_ += piece.bytes.size();
     return std::string{piece.bytes.view()};

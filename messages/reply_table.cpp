@@ -22,8 +22,9 @@ void drop_reply(std::string& reply) {
 } // namespace
 
 std::size_t reply_table::cost_of(const std::string& reply) const {
+  constexpr std::size_t overhead_bytes = 32;
   if (counts_ == counts::all)
-    return reply.size() + sizeof reply;
+    return reply.size() + overhead_bytes;
   return reply.size() > small_bytes ? reply.size() : 0;
 }
 

@@ -90,11 +90,19 @@ TEST_CASE("A node without descriptors refuses writes, names the cause, and serve
     CHECK_FALSE(serves(*one));
     CHECK(one->state().is_leader);
   }
-  const auto answered = std::ranges::count_if(writes, [](auto& each) { return each.get().is_answered(); });
+  int answered = 0;
+  int uncertain = 0; // A write that was accepted before the shortage may outlast its deadline, and run afterwards.
+  for (auto& each : writes) {
+    const auto refused = each.get().refused;
+    answered += refused ? 0 : 1;
+    uncertain += refused == refusal::uncertain ? 1 : 0;
+  }
   REQUIRE(eventually([&] { return serves(*one) && one->state().full_disk_cause == disk_fault::none; }));
   one.emplace(config, std::make_shared<counter>());
   REQUIRE(eventually([&] { return serves(*one); }));
-  CHECK(one->submit("0").get().answer == std::to_string(answered));
+  const auto sum = std::stoi(one->submit("0").get().answer);
+  CHECK(sum >= answered);
+  CHECK(sum <= answered + uncertain);
 }
 
 TEST_CASE("Two nodes found their cluster after a lack of descriptors") {

@@ -3,6 +3,7 @@ target_link_libraries(sums PRIVATE troupe_actors CAF::io)
 target_precompile_headers(sums REUSE_FROM troupe_actors)
 troupe_suite_needs(library sums)
 
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS handles_test.py)
 file(STRINGS handles_test.py cases REGEX "^    def test_")
 list(TRANSFORM cases REPLACE "^    def (test_[a-z0-9_]+).*" "\\1")
 foreach(case ${cases})

@@ -46,13 +46,13 @@ struct two_systems {
     return "localhost:" + std::to_string(*port);
   }
   template <class Reply>
-  caf::expected<Reply> ask(const auto& to, auto request) {
+  caf::expected<Reply> ask(const auto& to, const auto& request) {
     caf::expected<Reply> result{caf::make_error(caf::sec::invalid_argument)};
     self->request(to, patience, request)
         .receive([&](const Reply& reply) { result = reply; }, [&](const caf::error& why) { result = why; });
     return result;
   }
-  std::string error_of(const auto& to, auto request, auto then) {
+  std::string error_of(const auto& to, const auto& request, const auto& then) {
     caf::error failure;
     self->request(to, patience, request).receive(then, [&](const caf::error& why) { failure = why; });
     return failure ? (may_have_run(failure) ? "maybe: " : "not run: ") + compat::render(client, failure) : "";

@@ -41,7 +41,7 @@ struct replica {
     return answer == answer_of(session_verdict::table_full) ? 0
                                                             : number_reader{std::string_view{answer}.substr(1)}.next();
   }
-  std::string send(std::uint64_t session, std::uint64_t number, auto message, std::uint64_t oldest = 1) {
+  std::string send(std::uint64_t session, std::uint64_t number, const auto& message, std::uint64_t oldest = 1) {
     return apply({session_step::command, session, number, oldest, 1, replicated_machine<filler>::encode(message)});
   }
   void reload() { its_agenda = load_agenda(its_agenda.encode(), its_agenda.id_floor(), true); }
