@@ -3,6 +3,7 @@
 #include "actors/link/tickets.hpp"
 #include "actors/loop/calling_thread.hpp"
 #include "actors/members/remedies.hpp"
+#include "actors/members/transfer_result.hpp"
 #include "actors/peer/policies/handover_wait.hpp"
 #include "messages/library_names.hpp"
 
@@ -75,12 +76,7 @@ change_result transfer_leadership(const peer_actor& peer, const node_config& con
       .receive([&](std::string& words) { why_not = std::move(words); }, [](const caf::error&) {});
   if (!why_not.empty())
     return {change_result::kind::not_done, with_library_names(why_not)};
-  const auto next = await_successor(peer, config);
-  if (next == nobody)
-    return {change_result::kind::unknown, "no other node has taken over in time"};
-  if (to != nobody && next != to)
-    return {change_result::kind::unknown, node_name(next) + " has taken over instead"};
-  return {change_result::kind::done};
+  return result_of_transfer(to, await_successor(peer, config));
 }
 
 change_result change_members_at(const node_actor& node, const node_config& config, const member_change& change) {

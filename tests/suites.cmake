@@ -9,7 +9,7 @@ function(troupe_suite_needs name)
 endfunction()
 
 # `troupe_tests` adds each doctest program to its suite. These suites have none, or need more.
-troupe_suite_needs(scripted kv_test)
+troupe_suite_needs(scripted kv_test shard_test)
 if(NOT TROUPE_PROGRAM)
   return()
 endif()

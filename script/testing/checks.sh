@@ -105,7 +105,7 @@ run_check() {
     cycles) build release && FULL_TESTS=1 run release "$side_by_side" -L "^($(sampling_suites)full)\$" -L "^($with_server)\$" ;;
     installed) build release suite_installed && run release "$(script/build --jobs)" -L '^installed$' ;;
     released) build release suite_installed && run release "$(script/build --jobs)" -L '^released$' -E 'upgrades|the program of' ;;
-    course) as_test script/labs 2A 2B 2C 2D 3 ;;
+    course) as_test script/labs 2A 2B 2C 2D 3 4 ;;
     package) build package && as_test bash "$PWD/tests/installed/package.sh" "$PWD"/build/package{,/trial} g++ -Og ;;
     upgrade-*) build release process_tests && run release "$cores" -R "^released: .* of ${1#*-} upgrades" ;;
     epoll) build release && TROUPE_IO=epoll real_processes ;;

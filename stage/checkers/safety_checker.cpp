@@ -26,6 +26,9 @@ safety_checker::safety_checker(verdict& judge, std::vector<peer_id> members)
 }
 
 void safety_checker::add_spare(peer_id id) {
+  if (members_.size() == 1) // A lone peer has sent nothing that would show it as the leader.
+    for (const auto& [term, first] : term_starts_)
+      leaders_.emplace(term, members_.front());
   members_.push_back(id);
   add_disk(id);
 }

@@ -33,7 +33,6 @@ level_parts stage_levels::at_start(peer_id id) {
     promises_ = world_.runtime().system().spawn<caf::lazy_init>(keep_promises, store);
     world_.runtime().adopt(caf::actor_cast<caf::strong_actor_ptr>(promises_));
   }
-  of(id).reports.clear();
   if (world_.program().newest()) {
     const auto supported = world_.program().choose(id, of(id).promised);
     return {{.own = {supported, world_.files(id).promised_level()}, .wanted = supported}, promises_};
@@ -78,30 +77,7 @@ void stage_levels::begin_reports() {
 
 void stage_levels::report() {
   world_.runtime().after(levels_reported_every, [this] { report(); });
-  const auto all = world_.ids();
-  for (const auto to : all)
-    for (const auto from : all)
-      if (from != to && world_.is_alive(to) && world_.faults().at(to).pauses == 0)
-        report(from, to);
-}
-
-// A joining node accepts the members, which do not accept it yet. It gets their levels, and is not connected.
-void stage_levels::report(peer_id from, peer_id to) {
-  auto& identities = world_.identities();
-  auto& reports = of(to).reports;
-  const auto last = reports.find(from);
-  const bool is_reached = world_.is_alive(from) && world_.faults().at(from).pauses == 0
-      && !world_.network().is_cut(from, to) && !world_.network().is_cut(to, from) && identities.knows(to, from)
-      && identities.believes(from, to);
-  if (!is_reached && last == reports.end())
-    return;
-  const auto next = is_reached ? level_report{from, identities.identity(from).disk, identities.identity(from).levels,
-                                              identities.believes(to, from)}
-                               : level_report{from, last->second.disk, last->second.levels, false};
-  if (last != reports.end() && last->second.disk == next.disk && last->second.levels == next.levels
-      && last->second.is_connected == next.is_connected)
-    return;
-  world_.runtime().tell(world_.node(to).inbox(), reports[from] = next);
+  world_.identities().report_levels();
 }
 
 // The log does not name the founders' disks.

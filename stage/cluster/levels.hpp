@@ -5,7 +5,6 @@
 #include "actors/node.hpp"
 #include "stage/checkers/level_checker.hpp"
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -31,14 +30,12 @@ public:
 
 private:
   struct node_record {
-    feature_level promised = 1;              ///< By its disk, even if a fault has undone that.
-    std::map<peer_id, level_report> reports; ///< The last ones that its peer got, in this life.
+    feature_level promised = 1; ///< By its disk, even if a fault has undone that.
   };
 
   [[nodiscard]] node_record& of(peer_id id) { return nodes_[id.value() - 1]; }
   void store_promise_later(peer_id id, feature_level level);
   void report();
-  void report(peer_id from, peer_id to);
 
   stage_world& world_;
   level_checker checker_;

@@ -85,20 +85,10 @@ void stage_members::add(peer_id id) {
 
 void stage_members::operate() {
   world_.runtime().after(operator_looks_every, [this] { operate(); });
-  auto& identities = world_.identities();
-  auto& network = world_.network();
-  const auto all = world_.ids();
-  for (const auto id : all) {
+  for (const auto id : world_.ids()) {
     pursue(id);
     check(id);
-    // As --join does: all members that its ticket names may be gone.
-    if (!identities.ticket(id).empty() && world_.chance().chance(5))
-      identities.adopt(id, committed());
-    // Links dial all members, also when their peer has nothing to say.
-    for (const auto other : all)
-      if (identities.knows(id, other) && world_.faults().at(id).pauses + world_.faults().at(other).pauses == 0
-          && !network.is_cut(id, other) && !network.is_cut(other, id))
-        network.believes(id, other);
+    world_.identities().dial_members(id);
   }
 }
 
@@ -151,10 +141,6 @@ void stage_members::pursue(peer_id id) {
 void stage_members::join_anew(peer_id id, const membership& members) {
   world_.crash(id);
   world_.note(trace_event::kind::strikes, id, [] { return std::string{"gets an empty disk and a ticket"}; });
-  for (const auto other : world_.ids()) {
-    world_.network().renew(id, other);
-    world_.network().renew(other, id);
-  }
   committed_.emplace(members.version, members);
   committed_at_ = world_.runtime().now();
   wishes_[id].is_to_be_replaced = false;

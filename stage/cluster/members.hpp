@@ -17,9 +17,6 @@ namespace troupe {
 
 class stage_world;
 
-/// Only removed nodes claim it.
-inline constexpr term_number term_of_removed{1'000'000};
-
 /// Returns the first members of group 0, without their disks.
 [[nodiscard]] membership founders_of(const stage_knobs& knobs);
 

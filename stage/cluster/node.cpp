@@ -61,7 +61,7 @@ void stage_node::start(const std::optional<membership>& known, const level_parts
 void stage_node::make(const std::optional<membership>& known, const level_parts& levels) {
   TROUPE_ASSERT(!alive(), "a node lives one life at a time");
   auto& [runtime, network, checker, self, group, members, options, disk, latency, chance, on_command, on_snapshot,
-         machine, on_end, shards, next_service, takes_batches] = parts_;
+         machine, on_end, shards, next_service, takes_batches, cluster] = parts_;
   network.open(self);
   checker.service_begins(self);
   service_hooks hooks{[id = self, &checker = checker, hears = on_command](const applied_command& command) {
@@ -107,8 +107,8 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
     made.actors = make_peer(runtime.system(), std::move(made_of), known, with_session);
   life_.emplace(std::move(made));
   network.put(self, raft_actor{inbox()});
-  const auto adopt = [&runtime = runtime, id = self](const auto& actor) {
-    runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(actor), id);
+  const auto adopt = [this](const auto& actor) {
+    parts_.runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(actor), process());
   };
   adopt(life_->actors.peer);
   adopt(life_->actors.persister);
@@ -123,7 +123,7 @@ void stage_node::make_sharded(peer_parts root, const membership& known, const le
   since_ = known.members.at(parts_.self).since;
   made.links_of_shards = root.others;
   try {
-    parts_.runtime.spawn_for(parts_.self, [&] {
+    parts_.runtime.spawn_for(process(), [&] {
       sharding::shard_node_parts its{{parts_.self, since_}, own.disk->boot(), own.setup(), root.options, root.where,
                                      root.on_fatal,         own.wrap_host};
       made.actors = own.spawn(made.shards, std::move(its), std::move(root), known, levels);
@@ -150,7 +150,7 @@ void stage_node::end_all_actors() {
   for (const auto& each : std::exchange(replica_stores_, {}))
     if (const auto store = each.lock())
       store->cut_power();
-  parts_.runtime.kill_all_of(parts_.self);
+  parts_.runtime.kill_all_of(process());
 }
 
 std::map<group_id, const durable_model*> stage_node::logs() const {
@@ -174,6 +174,14 @@ void stage_node::doubt(bool doubts) {
 
 void stage_node::begin_playing() {
   parts_.runtime.tell(life_->actors.peer, begin{});
+}
+
+void stage_node::introduce(peer_id other) {
+  auto all = parts_.members.members();
+  all.push_back(other);
+  parts_.members = configuration::of(all);
+  if (alive())
+    parts_.runtime.tell(peer(), begin{{{other, parts_.network.link(id(), other)}}});
 }
 
 void stage_node::crash(bool loses_power) {

@@ -59,6 +59,8 @@ struct stage_node_parts {
   std::function<caf::actor()> next_service = {};
   /// The applier delivers `applied_commands`, and so `next_service` gets them. Not with `machine`.
   bool takes_batches = false;
+  /// Tells its actors from those of another cluster's node with the same id.
+  std::size_t cluster = 0;
 };
 
 class stage_node {
@@ -76,11 +78,17 @@ public:
   /// The power goes. Without `loses_power`, only the process of a sharded node ends.
   void crash(bool loses_power = true);
 
+  /// This life and all later ones get a link to a node that `members` did not name.
+  void introduce(peer_id other);
+  /// Sets `takes_batches` for the next lives.
+  void take_batches(bool takes) { parts_.takes_batches = takes; }
+
   /// Whether all actors of this life have ended and its store is nobody's any more, though the node was not crashed.
   [[nodiscard]] bool is_over() const;
 
   [[nodiscard]] bool alive() const { return life_.has_value(); }
   [[nodiscard]] peer_id id() const { return parts_.self; }
+  [[nodiscard]] process_id process() const { return {parts_.self, parts_.cluster}; }
   [[nodiscard]] const peer_options& options() const { return parts_.options; }
   [[nodiscard]] const peer_actor& peer() const { return life_->actors.peer; }
   /// What links and operators send to: the shard actor, or else the peer.

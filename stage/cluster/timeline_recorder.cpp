@@ -40,12 +40,19 @@ void read_terms(node_frame& frame, const durable_model& disk) {
 
 } // namespace
 
-timeline_recorder::timeline_recorder(const timeline_source& run) : run_{run}, nodes_(run.nodes) {
-  run_.trace.before_event = run_.runtime.before_time_passes = [this] { sample(); };
+timeline_recorder::timeline_recorder(const timeline_source& run)
+    : run_{run}, nodes_(run.nodes), earlier_sampler_{run.runtime.before_time_passes} {
+  run_.trace.before_event = [this] { sample(); };
+  run_.runtime.before_time_passes = [this] {
+    if (earlier_sampler_)
+      earlier_sampler_();
+    sample();
+  };
 }
 
 timeline_recorder::~timeline_recorder() {
-  run_.trace.before_event = run_.runtime.before_time_passes = nullptr;
+  run_.trace.before_event = nullptr;
+  run_.runtime.before_time_passes = earlier_sampler_;
 }
 
 const timeline& timeline_recorder::changes() {

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <vector>
 
@@ -33,12 +34,14 @@ struct timeline_source {
 /// from what nodes log and send. A request to a peer would change the run, so the recorder sends none.
 class timeline_recorder {
 public:
-  /// The parts must outlive the recorder.
+  /// The parts must outlive the recorder. Several recorders of one runtime must end in reverse order.
   explicit timeline_recorder(const timeline_source& run);
   ~timeline_recorder();
   timeline_recorder(const timeline_recorder&) = delete;
   timeline_recorder& operator=(const timeline_recorder&) = delete;
 
+  /// The run has one more node, with the next id.
+  void add_node() { nodes_.emplace_back(); }
   /// Samples once more, and returns all changes so far.
   [[nodiscard]] const timeline& changes();
 
@@ -59,6 +62,7 @@ private:
 
   timeline_source run_;
   std::vector<watched_node> nodes_;
+  std::function<void()> earlier_sampler_;
   std::vector<std::uint64_t> faults_; ///< The numbers of those in effect.
   std::size_t events_read_ = 0;
   timeline changes_;

@@ -55,6 +55,22 @@ link_surroundings stage_world::surroundings_of_links() {
           }};
 }
 
+identity_surroundings stage_world::surroundings_of_identities() {
+  return {runtime_,
+          runtime_.judge(),
+          network_,
+          chance_,
+          [this](peer_id id) -> stage_node& { return node(id); },
+          [this](peer_id id) -> const directory_disk& { return files(id); },
+          [this](peer_id id) { return life(id); },
+          [this]() -> const membership& { return members_.committed(); },
+          [this](const membership& members) { members_.note_committed(members); },
+          [this](peer_id id, sometimes mark, const std::string& why) { retire(id, mark, why); },
+          [this](peer_id id) { return faults_.at(id).pauses > 0; },
+          [this](peer_id id) { return damage_.at(id).is_impostor; },
+          [this](peer_id id) { return damage_.at(id).has_lied; }};
+}
+
 client_surroundings stage_world::surroundings_of_clients() {
   return {runtime_,
           chance_,
@@ -95,11 +111,7 @@ void stage_world::watch_network() {
     if (auto* watch = watch_of(message))
       watch->leaves(message);
   });
-  // Without both there is no link.
-  network_.believes = [this](peer_id from, peer_id to) {
-    const auto hears = identities_.believes(from, to);
-    return identities_.believes(to, from) && hears;
-  };
+  network_.believes = [this](peer_id from, peer_id to) { return identities_.are_linked(from, to); };
   network_.on_sent = [this, watch_of](std::uint64_t number, const peer_message& message) {
     if (auto* watch = watch_of(message)) // Who rises says so with its first message, and has risen before.
       watch->is_sent(message);
@@ -183,6 +195,7 @@ void stage_world::note_applied(peer_id id, const command& what) {
 
 void stage_world::add_node(peer_id id) {
   auto disk = std::make_unique<directory_disk>(chance_.fork(), id, ids(), knobs().segment_bytes);
+  identities_.add_node(members_.founders());
   auto& made = at(id);
   made.disk = disk.get();
   made.retired = members_.is_spare(id);
@@ -281,6 +294,8 @@ void stage_world::start_all() {
   for (const auto id : ids())
     start(id);
   identities_.meet(members_.found());
+  for (const auto id : members_.founders().ids().members())
+    identities_.send_members(id);
   if (knobs().wanted_level > 1 || program_.newest() || clients_.have_gates()) // A client's command may raise the level.
     levels_.begin_reports();
   if (options_.crash_image_every > 0)

@@ -175,6 +175,7 @@ private:
 
   [[nodiscard]] client_surroundings surroundings_of_clients();
   [[nodiscard]] link_surroundings surroundings_of_links();
+  [[nodiscard]] identity_surroundings surroundings_of_identities();
   void watch_network();
   void watch_root();
   void watch_replicators();
@@ -204,7 +205,7 @@ private:
 
   stage_faults faults_{*this};
   stage_damage damage_{*this};
-  stage_identities identities_{*this};
+  stage_identities identities_{surroundings_of_identities()};
   stage_members members_{*this};
   stage_levels levels_{*this};
   stage_effects effects_{*this};

@@ -26,10 +26,20 @@ struct broken_promise {
 /// observers write it down here and the runtime throws it at its next step.
 class verdict {
 public:
+  verdict() = default;
+  /// The verdict of one cluster among several. It passes each violation on, and keeps only the first of the whole run.
+  explicit verdict(verdict* whole) : whole_{whole} {}
+
   /// If set, a violation is ignored when this returns true. A lesson so plays on, to the harm that a bug does.
   std::function<bool(const std::string& why)> tolerates;
 
   void fail(std::string why, std::vector<std::string> details = {}) {
+    if (whole_ != nullptr) {
+      const bool is_first = !whole_->failed();
+      whole_->fail(why, details);
+      if (!is_first || !whole_->failed())
+        return;
+    }
     if (!failed() && !(tolerates && tolerates(why)))
       broken_ = {std::move(why), std::move(details)};
   }
@@ -45,6 +55,7 @@ public:
   }
 
 private:
+  verdict* whole_ = nullptr;
   broken_promise broken_;
 };
 

@@ -25,16 +25,16 @@ public:
   [[nodiscard]] std::shared_ptr<const scripted_call> call_service(peer_id at, caf::message request,
                                                                   std::function<caf::actor()> find_service);
 
-  /// These two record a request, and its outcome.
+  /// These record a request, and its outcome.
   [[nodiscard]] std::shared_ptr<scripted_call> begin_call(peer_id at, const std::string& words);
   void end_call(peer_id at, scripted_call& call, const outcome& how);
+  void end_call(peer_id at, scripted_call& call, caf::message reply, const std::string& words);
   /// Returns how long a message takes, or nothing if it is lost.
   [[nodiscard]] std::optional<duration> draw_delay();
 
   way_quality quality; ///< Of the ways between clients and services.
 
 private:
-  void end_call(peer_id at, scripted_call& call, caf::message reply, const std::string& words);
   /// Calls `arrive` after a random delay, unless the message is lost.
   void travel(std::function<void()> arrive);
 

@@ -27,6 +27,7 @@ public:
   [[nodiscard]] Network& network() { return network_; }
   [[nodiscard]] safety_checker& checker() { return checker_; }
   [[nodiscard]] stage_node& node(int server) { return *nodes_[static_cast<std::size_t>(server)]; }
+  [[nodiscard]] verdict& judge() { return judge_; }
   [[nodiscard]] dice& chance() { return chance_; }
 
   /// Lets a server reach the other connected ones.
@@ -57,8 +58,12 @@ protected:
   /// Small, so that tests cross the borders of segments.
   static constexpr std::size_t segment_bytes = 64 << 10;
 
-  scripted_group(std::uint64_t seed, int servers)
-      : ids_{ids_up_to(servers)}, chance_{seed * 1000003 + static_cast<std::uint64_t>(servers)} {
+  /// Several groups may share a runtime. `place` counts them from 0, and the first one seeds it.
+  scripted_group(std::uint64_t seed, int servers,
+                 std::shared_ptr<stage_runtime> runtime = std::make_shared<stage_runtime>(0), std::size_t place = 0)
+      : ids_{ids_up_to(servers)}, place_{place},
+        chance_{seed * 1000003 + static_cast<std::uint64_t>(servers) + (std::uint64_t{place} << 40)},
+        shared_runtime_{seeded(std::move(runtime))} {
     network_.watch([this](const peer_message& message) { checker_.leaves(message); });
   }
   ~scripted_group() = default;
@@ -68,8 +73,18 @@ protected:
     stage_node_parts parts{
         runtime_,       network_,        checker_,       ids_.at(nodes_.size()), group_id{}, configuration::of(ids_),
         peer_options{}, std::move(disk), sync_latency{}, chance_.fork(),         nullptr};
+    parts.cluster = place_;
     complete(parts);
     nodes_.push_back(std::make_unique<stage_node>(std::move(parts)));
+  }
+
+  /// Makes room for a server that is no founder, and returns its id. `add_node` must follow.
+  peer_id add_id() {
+    const auto id = ids_.emplace_back(ids_.back().next());
+    checker_.add_spare(id);
+    for (const auto& each : nodes_)
+      each->introduce(id);
+    return id;
   }
 
   /// Ends all actors. The derived destructor calls it, while the observers still exist.
@@ -81,13 +96,22 @@ protected:
   }
 
   std::vector<peer_id> ids_;
+  std::size_t place_;
   dice chance_;
-  stage_runtime runtime_{chance_.roll()};
+  std::shared_ptr<stage_runtime> shared_runtime_;
+  stage_runtime& runtime_{*shared_runtime_};
+  verdict judge_{&runtime_.judge()};
   Network network_{runtime_, chance_.fork()};
-  safety_checker checker_{runtime_.judge(), ids_};
+  safety_checker checker_{judge_, ids_};
   std::vector<std::unique_ptr<stage_node>> nodes_;
 
 private:
+  std::shared_ptr<stage_runtime> seeded(std::shared_ptr<stage_runtime> runtime) {
+    if (place_ == 0)
+      runtime->reseed(chance_.roll());
+    return runtime;
+  }
+
   static std::vector<peer_id> ids_up_to(int last) {
     std::vector<peer_id> all;
     for (int id = 1; id <= last; ++id)

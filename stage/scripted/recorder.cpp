@@ -5,24 +5,28 @@
 #include "stage/report/diagram.hpp"
 
 #include <functional>
-#include <string_view>
 #include <variant>
 
 namespace troupe {
 
-script_recorder::script_recorder(scripted_group<packet_network>& group)
-    : runtime_{group.runtime()}, changes_{{runtime_, trace_, group.network(), group.checker(), group.ids().size()}},
-      listener_{[this](std::string_view line) {
-        if (const auto at = line.find("event="); at != line.npos && runtime_.player() != nobody)
-          note(trace_event::kind::logs, runtime_.player(), std::string{line.substr(at)});
-      }} {
+script_recorder::script_recorder(scripted_group<packet_network>& group, bool is_wanted) : runtime_{group.runtime()} {
+  if (!is_wanted)
+    return;
+  changes_.emplace(timeline_source{runtime_, trace_, group.network(), group.checker(), group.ids().size()});
   auto& network = group.network();
   network.on_sent = std::bind_front(&script_recorder::note_message, this, trace_event::kind::sends);
   network.on_delivered = std::bind_front(&script_recorder::note_message, this, trace_event::kind::hears);
   network.on_lost = std::bind_front(&script_recorder::note_message, this, trace_event::kind::loses);
 }
 
+void script_recorder::add_node() {
+  if (changes_)
+    changes_->add_node();
+}
+
 trace_event& script_recorder::note(trace_event::kind what, peer_id node, const std::string& words, term_number term) {
+  if (!changes_)
+    return dropped_;
   return *trace_.note(runtime_.now() - runtime_.started_at(), what, node, nobody, term, 0, [&] { return words; });
 }
 
@@ -37,8 +41,8 @@ void script_recorder::note_message(trace_event::kind what, std::uint64_t number,
   event.content = summarize(message);
 }
 
-void script_recorder::note_change(const fault_key& key, const std::string& words, bool lasts) {
-  const auto node = key.first;
+void script_recorder::note_fault(peer_id node, const std::string& kind, const std::string& words, bool lasts) {
+  const fault_key key{node, kind};
   const auto at = note(trace_event::kind::strikes, node, words).at;
   faults_.erase(key);
   if (lasts)
@@ -49,7 +53,7 @@ void script_recorder::note_change(const fault_key& key, const std::string& words
 }
 
 std::string script_recorder::diagram(const std::string& title) {
-  return draw(trace_.events(), {title}, {changes_.changes().nodes, fault_changes_});
+  return draw(trace_.events(), {title}, {changes_.value().changes().nodes, fault_changes_});
 }
 
 } // namespace troupe

@@ -1,18 +1,14 @@
 // The calls of troupe/scripted_cluster.hpp.
 #include "troupe/scripted_cluster.hpp"
 
-#include "actors/loop/calling_thread.hpp"
 #include "actors/peer/validate.hpp"
 #include "messages/program_version.hpp"
 #include "messages/text.hpp"
-#include "stage/scripted/hosts.hpp"
-#include "troupe/assert.hpp"
+#include "stage/scripted/operator.hpp"
+#include "stage/scripted/world.hpp"
 
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
-#include <cstring>
-#include <fstream>
 #include <optional>
 #include <set>
 
@@ -20,50 +16,38 @@ namespace troupe {
 
 namespace {
 
-void require_argument(bool holds, const std::string& otherwise) {
-  if (!holds)
-    throw std::invalid_argument{"scripted_cluster: " + otherwise};
-}
-
 scripted_options validated(scripted_options given) {
   require_argument(given.peers >= 1 && given.peers <= 9, "`peers` must be from 1 to 9");
   const auto mistake = validate(given.options);
   require_argument(mistake.empty(), mistake);
-  if (on_failed_assertion != nullptr)
-    throw std::logic_error{"scripted_cluster: another simulated cluster exists. Destroy it first"};
   given.options = capped(std::move(given.options));
   return given;
 }
 
+change_result change_result_in(const caf::message& reply) {
+  return reply.get_as<change_outcome>(0).result;
+}
+
 } // namespace
 
-/// Waits for the hosts, and reports their failures.
+/// Waits for the hosts.
 class scripted_cluster::impl : public scripted_hosts {
 public:
-  impl(factory make, const scripted_options& given) : scripted_hosts{std::move(make), given}, options_{given} {
+  using scripted_hosts::scripted_hosts;
+
+  void found_in(scripted_stage& stage) try {
+    stage_ = &stage;
     run([&] {
-      for (const auto id : ids())
-        start(id);
+      found();
       if (!poll(100, [&] { return is_ready(); }))
         throw story_failed{"the peers have no leader after 100 election timeouts. Raise these timeouts"};
     });
+  } catch (...) {
+    close();
+    throw;
   }
 
-  /// Calls `act`, and handles all messages that wait. Turns a checker's verdict into a `cluster_failure`.
-  void run(const std::function<void()>& act) try {
-    const logger_guard guard;
-    runtime().judge().demand();
-    act();
-    runtime().settle();
-    runtime().judge().demand();
-  } catch (const story_failed& failure) {
-    if (!std::exchange(has_failed_, true))
-      recorder().note(trace_event::kind::breaks, runtime().player(), failure.what());
-    auto words = report() + ": " + failure.what();
-    for (const auto& line : runtime().judge().details())
-      words += '\n' + line;
-    throw cluster_failure{words};
-  }
+  void run(const std::function<void()>& act) { stage_->run(act, this); }
 
   peer_id leader() {
     std::pair<term_number, peer_id> highest;
@@ -82,21 +66,39 @@ public:
     outcome result{refusal::no_leader, {}};
     run([&] {
       if (at != nobody || poll(10, [&] { return (at = leader()) != nobody; }))
-        result = await(call_port(at, what, std::move(content)), at);
+        result = outcome_in(await(call_port(at, what, std::move(content)), at));
     });
     return result;
   }
 
-  std::string report() {
-    auto line = "seed " + std::to_string(options_.seed) + " at " + std::to_string(runtime().milliseconds()) + " ms";
-    const auto& path = options_.diagram_file;
-    if (path.empty())
-      return line;
-    const auto page = recorder().diagram(line);
-    if (std::ofstream file{path, std::ios::binary}; file << page << std::flush)
-      return line + " (diagram: " + path + ')';
-    return line + " (cannot write " + path + ": " + std::strerror(errno) + ')';
+  // A peer cannot replace itself, and one that removes itself may end before it replies.
+  change_result execute(const member_change& change, peer_id at) {
+    const auto result = operate(at, [&](peer_id first) {
+      auto others = links().committed().ids().members();
+      std::erase_if(others, [&](peer_id id) { return id == first || !node_of(id).alive() || !connected(server_of(id)); });
+      const bool asks_another = at == nobody && first == change.id && !others.empty();
+      return operator_.change(change, asks_another ? others.front() : first);
+    });
+    const auto has_its_role = [&] {
+      const auto* one = links().committed().find(change.id);
+      return one == nullptr || (!one->is_invited() && (one->votes || one->stays_learner) && !links().committed().is_joint());
+    };
+    if (result.what == change_result::kind::done)
+      run([&] { runtime().run_until(runtime().now() + options().options.client_deadline, has_its_role); });
+    return result;
   }
+
+  /// Begins a request of the operator at `at`, or at the leader, and waits for its result.
+  change_result operate(peer_id at, const std::function<std::shared_ptr<const scripted_call>(peer_id)>& begin_at) {
+    change_result result{change_result::kind::not_done, "there is no leader"};
+    run([&] {
+      if (at != nobody || poll(10, [&] { return (at = leader()) != nobody; }))
+        result = change_result_in(await(begin_at(at), at));
+    });
+    return result;
+  }
+
+  [[nodiscard]] scripted_operator& its_operator() { return operator_; }
 
 private:
   /// Advances time until `holds`, for so many election timeouts at most.
@@ -105,7 +107,7 @@ private:
     for (int left = timeouts * polls_per_timeout; !holds(); --left) {
       if (left == 0)
         return false;
-      const auto& times = options_.options.times;
+      const auto& times = options().options.times;
       sleep(std::min(times.election_timeout_max / polls_per_timeout, times.election_timeout_min));
     }
     return true;
@@ -119,34 +121,40 @@ private:
            });
   }
 
-  outcome await(const std::shared_ptr<const scripted_call>& call, peer_id at) {
-    const pending_reply<outcome> reply{call, outcome_in};
-    const auto deadline = runtime().now() + 2 * options_.options.client_deadline + std::chrono::minutes{1};
-    if (!runtime().run_until(deadline, [&] { return reply.is_ready(); }))
+  caf::message await(const std::shared_ptr<const scripted_call>& call, peer_id at) {
+    const auto deadline = runtime().now() + 2 * options().options.client_deadline + std::chrono::minutes{1};
+    if (!runtime().run_until(deadline, [&] { return call->returned != scripted_call{}.returned; }))
       throw story_failed{"an operation at peer " + text(at) + " has no outcome, long after its deadline"};
-    return reply.get();
+    return call->reply;
   }
 
-  scripted_options options_;
-  bool has_failed_ = false;
+  scripted_stage* stage_ = nullptr;
+  scripted_operator operator_{*this};
 };
 
-scripted_cluster::scripted_cluster(machine_factory factory, const scripted_options& options) {
-  const logger_guard guard;
-  impl_ = std::make_unique<impl>(std::move(factory), validated(options));
+scripted_cluster::scripted_cluster(machine_factory factory, const scripted_options& options)
+    : scripted_cluster{options, std::move(factory)} {}
+
+scripted_cluster::scripted_cluster(service_factory factory, const scripted_options& options)
+    : scripted_cluster{options, std::move(factory)} {}
+
+scripted_cluster::scripted_cluster(const scripted_options& options, program factory) {
+  auto own = validated(options);
+  stage_ = (own.world != nullptr ? *own.world : scripted_world{own.seed}).stage_;
+  if (own.world != nullptr) {
+    require_argument(!own.name.empty(), "a cluster in a world needs a `name`");
+    require_argument(stage_->services().find(own.name) == nullptr, "the world has a cluster " + own.name + " already");
+    require_argument(own.seed == stage_->seed() || own.seed == scripted_options{}.seed,
+                     "a cluster in a world has the seed of that world. Leave `seed` unset");
+  }
+  own.seed = stage_->seed();
+  impl_ = &stage_->add<impl>(std::move(factory), own);
+  impl_->found_in(*stage_);
 }
 
-scripted_cluster::scripted_cluster(service_factory factory, const scripted_options& options) {
-  const logger_guard guard;
-  impl_ = std::make_unique<impl>(std::move(factory), validated(options));
+scripted_cluster::~scripted_cluster() {
+  impl_->close();
 }
-
-scripted_cluster::scripted_cluster(const scripted_options& options, batch_service_factory factory) {
-  const logger_guard guard;
-  impl_ = std::make_unique<impl>(std::move(factory), validated(options));
-}
-
-scripted_cluster::~scripted_cluster() = default;
 
 outcome scripted_cluster::submit(std::string command, peer_id at) {
   return impl_->execute(operation::command, std::move(command), at);
@@ -198,6 +206,26 @@ outcome scripted_cluster::execute_at_client(std::string content, client_id clien
   return reply.get();
 }
 
+change_result scripted_cluster::change_members(const member_change& change, peer_id at) {
+  return impl_->execute(change, at);
+}
+
+change_result scripted_cluster::transfer(peer_id to, peer_id at) {
+  return impl_->operate(at, [&](peer_id asked) { return impl_->its_operator().transfer(to, asked); });
+}
+
+pending_reply<change_result> scripted_cluster::begin_change_members(const member_change& change, peer_id at) {
+  std::shared_ptr<const scripted_call> call;
+  impl_->run([&] { call = impl_->its_operator().change(change, at); });
+  return {call, change_result_in};
+}
+
+pending_reply<change_result> scripted_cluster::begin_transfer(peer_id to, peer_id at) {
+  std::shared_ptr<const scripted_call> call;
+  impl_->run([&] { call = impl_->its_operator().transfer(to, at); });
+  return {call, change_result_in};
+}
+
 void scripted_cluster::disconnect(client_id client, peer_id host) {
   impl_->run([&] { impl_->handle_of(client).cut(impl_->node_of(host).id(), true); });
 }
@@ -216,12 +244,12 @@ void scripted_cluster::close(client_id client) {
 
 void scripted_cluster::disconnect(peer_id id) {
   impl_->run([&] { impl_->disconnect(impl_->server_of(id)); });
-  impl_->recorder().note_fault(id, "is disconnected", true);
+  impl_->recorder().note_fault(id, "link", "is disconnected", true);
 }
 
 void scripted_cluster::reconnect(peer_id id) {
   impl_->run([&] { impl_->connect(impl_->server_of(id)); });
-  impl_->recorder().note_fault(id, "is reconnected", false);
+  impl_->recorder().note_fault(id, "link", "is reconnected", false);
 }
 
 void scripted_cluster::partition(const std::vector<peer_id>& side) {
@@ -232,7 +260,7 @@ void scripted_cluster::partition(const std::vector<peer_id>& side) {
     words += ' ' + text(id);
   }
   impl_->run([&] { impl_->partition(std::move(servers)); });
-  impl_->recorder().note_network("partition", side.empty() ? "the partition ends" : "a partition cuts off" + words,
+  impl_->recorder().note_fault(nobody, "partition", side.empty() ? "the partition ends" : "a partition cuts off" + words,
                                  !side.empty());
 }
 
@@ -245,12 +273,34 @@ void scripted_cluster::restart(peer_id id) {
   impl_->run([&] { impl_->start(id); });
 }
 
+void scripted_cluster::restart_with(peer_id id, program factory) {
+  impl_->run([&] { impl_->set_program(id, std::move(factory)); });
+  restart(id);
+}
+
+void scripted_cluster::lose_disk(peer_id id) {
+  impl_->run([&] { impl_->retire(id, "has lost its disk"); });
+}
+
+void scripted_cluster::slow_disk(peer_id id, duration delay) {
+  require_argument(delay >= duration::zero(), "a delay cannot be negative");
+  impl_->slow_disk(id, delay);
+}
+
+void scripted_cluster::fill_disk(peer_id id) {
+  impl_->fill_disk(id, true);
+}
+
+void scripted_cluster::free_disk(peer_id id) {
+  impl_->fill_disk(id, false);
+}
+
 void scripted_cluster::lose_messages(unsigned percent) {
   require_argument(percent <= 100, "lose_messages takes a percentage from 0 to 100");
   auto next = impl_->quality();
   next.loss_percent = percent;
   impl_->run([&] { impl_->set_quality(next); });
-  impl_->recorder().note_network("loss", std::to_string(percent) + " % of messages are lost", percent > 0);
+  impl_->recorder().note_fault(nobody, "loss", std::to_string(percent) + " % of messages are lost", percent > 0);
 }
 
 void scripted_cluster::reorder_messages(duration most_delay) {
@@ -260,26 +310,20 @@ void scripted_cluster::reorder_messages(duration most_delay) {
   next.most_delay = next.in_order ? way_quality{}.most_delay : most_delay;
   next.least_delay = std::min(way_quality{}.least_delay, next.most_delay);
   impl_->run([&] { impl_->set_quality(next); });
-  impl_->recorder().note_network("order", next.in_order ? "messages keep their order" : "messages overtake each other",
+  impl_->recorder().note_fault(nobody, "order", next.in_order ? "messages keep their order" : "messages overtake each other",
                                  !next.in_order);
 }
 
 void scripted_cluster::advance(duration span) {
-  require_argument(span >= duration::zero(), "time cannot go back");
-  impl_->run([&] { impl_->sleep(span); });
+  stage_->advance(span, impl_);
 }
 
 bool scripted_cluster::run_until(const std::function<bool()>& holds, duration limit) {
-  require_argument(limit >= duration::zero(), "time cannot go back");
-  const auto now = impl_->runtime().now();
-  require_argument(limit < instant::max() - now, "run_until needs a finite limit");
-  bool has_held = false;
-  impl_->run([&] { has_held = impl_->runtime().run_until(now + limit, holds); });
-  return has_held;
+  return stage_->run_until(holds, limit, impl_);
 }
 
 duration scripted_cluster::elapsed() const {
-  return impl_->runtime().now() - impl_->runtime().started_at();
+  return stage_->elapsed();
 }
 
 std::uint64_t scripted_cluster::count_sent(std::size_t kind) const {
@@ -287,7 +331,11 @@ std::uint64_t scripted_cluster::count_sent(std::size_t kind) const {
 }
 
 std::vector<peer_id> scripted_cluster::peers() const {
-  return impl_->ids();
+  return impl_->links().committed().ids().members();
+}
+
+bool scripted_cluster::is_running(peer_id id) const {
+  return impl_->node_of(id).alive();
 }
 
 peer_id scripted_cluster::leader() {
@@ -299,7 +347,7 @@ peer_id scripted_cluster::leader() {
 peer_state scripted_cluster::status(peer_id id) {
   std::optional<peer_state> state;
   impl_->run([&] { state = impl_->node_of(id).state(); });
-  require_argument(state.has_value(), "peer " + text(id) + " is down. Restart it first");
+  require_argument(state.has_value(), impl_->why_down(id));
   return *std::move(state);
 }
 

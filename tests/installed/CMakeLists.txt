@@ -35,6 +35,13 @@ troupe_example_builds(locks)
 troupe_example_builds(sqlite)
 troupe_example_builds(failover_test)
 troupe_example_builds(kv_service)
+troupe_example_builds(sharded_kv)
+
+add_test(NAME "installed: the sharded service is linearizable in a world of four clusters"
+         COMMAND ${CMAKE_COMMAND} -E env ${CMAKE_CURRENT_BINARY_DIR}/sharded_kv/shard_test --test-case=4B-11:*)
+set_tests_properties("installed: the sharded service is linearizable in a world of four clusters"
+                     PROPERTIES FIXTURES_REQUIRED sharded_kv_program TIMEOUT 300 LABELS installed
+                                FAIL_REGULAR_EXPRESSION "test cases: +0 ")
 
 add_test(NAME "installed: the key/value service passes the hardest scenario of lab 3"
          COMMAND ${CMAKE_COMMAND} -E env ${CMAKE_CURRENT_BINARY_DIR}/kv_service/kv_test --test-case=3B-9:*)

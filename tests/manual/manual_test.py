@@ -105,7 +105,7 @@ class Commands(Pages):
         self.follow("README.md")
 
     def test_each_page_of_start_that_the_browser_does_not_follow(self) -> None:
-        for name in sorted({page.name for page in TOP.glob("docs/start/*.md")} - {"first-cluster.md"}):
+        for name in sorted({page.name for page in TOP.glob("docs/start/*.md")} - {"first-cluster.md", "first-shards.md"}):
             with self.subTest(name):
                 self.follow(f"docs/start/{name}")
 
@@ -145,6 +145,11 @@ class References(Case):
         source = "".join((TOP / "examples/kv_service" / name).read_text() for name in ("service.hpp", "server.cpp"))
         for quoted in blocks("docs/start/first-service.md", "cpp") + blocks("docs/develop/batches.md", "cpp")[:1]:
             self.assertIn(" ".join(quoted.split()), " ".join(source.split()))
+
+    def test_the_first_shards_are_the_example(self) -> None:
+        source = " ".join((TOP / "examples/sharded_kv/group.hpp").read_text().split())
+        quoted, = blocks("docs/start/first-shards.md", "cpp")
+        self.assertIn(" ".join(quoted.split()), source)
 
     def test_the_request_of_many_commands_is_compiled(self) -> None:
         source = (TOP / "tests/scripted/batches_test.cpp").read_text()
