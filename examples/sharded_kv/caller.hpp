@@ -17,7 +17,7 @@ using directory =
 
 class caller {
 public:
-  static constexpr std::chrono::milliseconds timeout{500}; ///< For one attempt.
+  static constexpr std::chrono::milliseconds timeout{250}; ///< For one attempt.
 
   caller(caf::event_based_actor* self, directory find) : self_{self}, find_{std::move(find)} {}
 

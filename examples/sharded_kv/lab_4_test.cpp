@@ -162,7 +162,7 @@ TEST_CASE("4A-3: several groups join and leave at once, and all servers agree") 
 
 /// Three groups, and the value that each key must have.
 struct store : tester {
-  explicit store(std::size_t snapshot_bytes, bool is_unreliable = false) : store{{snapshot_bytes}, is_unreliable} {}
+  explicit store(std::size_t snapshot_bytes, bool is_unreliable = false) : store{options{snapshot_bytes}, is_unreliable} {}
   store(const options& with, bool is_unreliable) : tester{3, with} { set_unreliable(is_unreliable); }
 
   void set_unreliable(bool is_unreliable) {
@@ -392,7 +392,7 @@ TEST_CASE("4B-8: clients append while all groups restart again and again") {
   store test{300};
   test.join({100});
   test.put_keys(10, 1);
-  test.start_appending({});
+  test.start_appending(20ms); // The course's calls take about that long, and ours a tenth of it.
   const auto pause = [&] { test.world.advance(test.dice() % 900 * 1ms); };
   for (const auto end = test.world.elapsed() + 12s; test.world.elapsed() < end;) {
     test.join({102}), test.join({101}), pause();
