@@ -20,18 +20,12 @@ constexpr std::uint64_t urgent_copies_per_dead = 4;
 
 } // namespace
 
-log_usage measure_usage(const std::unordered_map<group_id, group_log>& groups,
+log_usage measure_usage(const live_records& live,
                         const std::map<std::uint32_t, std::shared_ptr<segment_in_use>>& segments,
                         std::uint32_t oldest) {
   const auto current = segments.rbegin()->first;
   log_usage usage;
-  for (const auto& [group, log] : groups) {
-    const bool has_start = log.start_segment() != 0;
-    usage.groups += has_start || !log.places().empty() ? 1 : 0;
-    usage.live_bytes += has_start && log.start_segment() < current ? start_record_bytes : 0;
-    for (const auto& [segment, bytes] : log.bytes_by_segment())
-      usage.live_bytes += segment < current ? bytes : 0;
-  }
+  usage.live_bytes = live.bytes_before(current);
   std::uint64_t used_bytes = 0;
   for (auto each = segments.lower_bound(oldest); each->first < current; ++each)
     used_bytes += each->second->used_bytes;
@@ -40,7 +34,7 @@ log_usage measure_usage(const std::unordered_map<group_id, group_log>& groups,
 }
 
 bool is_worth_copying(const log_usage& usage, std::uint64_t segment_bytes, bool is_short) {
-  if (usage.groups < 2 || TROUPE_MUTANT(idle_group_keeps_segments))
+  if (TROUPE_MUTANT(idle_group_keeps_segments))
     return false;
   if (is_short)
     return usage.dead_bytes >= std::max(usage.live_bytes / urgent_copies_per_dead, segment_bytes / 2);

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "persistence/group_log.hpp"
+#include "persistence/live_records.hpp"
 #include "persistence/record_reader.hpp"
 
 #include <cstdint>
@@ -18,17 +19,16 @@ namespace troupe {
 /// The records in a log's finished segments, from the oldest segment that is needed on.
 /// Unused space at a segment's end is neither live nor dead, because copying would not remove it.
 struct log_usage {
-  std::size_t groups = 0; ///< Of the whole log, with an entry or a start.
   std::uint64_t live_bytes = 0;
   std::uint64_t dead_bytes = 0;
 };
 
 /// Measures `segments` from `oldest` on. The last one is unfinished, and does not count.
-[[nodiscard]] log_usage measure_usage(const std::unordered_map<group_id, group_log>& groups,
+[[nodiscard]] log_usage measure_usage(const live_records& live,
                                       const std::map<std::uint32_t, std::shared_ptr<segment_in_use>>& segments,
                                       std::uint32_t oldest);
 
-/// Returns whether to empty the oldest segment. A log with one group never does.
+/// Returns whether to empty the oldest segment.
 ///
 /// Usually the dead bytes must exceed the live ones by four segments. So copies add at most as many bytes as the groups
 /// write. If the disk `is_short` of room, a quarter of the live bytes and half a segment suffice.

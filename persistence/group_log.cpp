@@ -9,15 +9,6 @@
 
 namespace troupe {
 
-std::uint32_t group_log::oldest_segment(std::uint32_t none) const {
-  auto oldest = none;
-  if (start_segment_ > 0)
-    oldest = std::min(oldest, start_segment_);
-  if (!bytes_by_segment_.empty())
-    oldest = std::min(oldest, bytes_by_segment_.begin()->first);
-  return oldest;
-}
-
 term_number group_log::term_at(log_index index) const {
   const auto behind = std::upper_bound(terms_.begin(), terms_.end(), index,
                                        [](log_index i, const term_run& run) { return i < run.first; });
@@ -154,13 +145,14 @@ bool group_log::has_whole(const record_place& place) const {
   return at < places_.size() && places_[at].count == place.count;
 }
 
-void group_log::relocate(const record_place& from, record_place to) {
+bool group_log::relocate(const record_place& from, record_place to) {
   const auto at = position_of(from);
   if (at == places_.size())
-    return;
+    return false;
   to.count = static_cast<std::uint32_t>(places_[at].last().next() - to.first); // A truncation may have come since.
   uncount(std::exchange(places_[at], to));
   bytes_by_segment_[to.segment] += record_bytes(to.payload_bytes);
+  return true;
 }
 
 void group_log::merge_copies() {

@@ -35,8 +35,6 @@ public:
   [[nodiscard]] const log_start& start() const { return start_; }
   /// The segment of the newest start record; 0: there is none.
   [[nodiscard]] std::uint32_t start_segment() const { return start_segment_; }
-  /// The oldest segment that something of this log lies in, its start included; `none` if nothing does.
-  [[nodiscard]] std::uint32_t oldest_segment(std::uint32_t none) const;
 
   /// `start().before.index` for an empty log.
   [[nodiscard]] log_index last() const { return places_.empty() ? start_.before.index : places_.back().last(); }
@@ -79,8 +77,8 @@ public:
   /// Returns whether that record is in the log, and has lost no entry to a truncation.
   [[nodiscard]] bool has_whole(const record_place& place) const;
 
-  /// Points the index from a record to its durable copy. Does nothing if the record has left the log.
-  void relocate(const record_place& from, record_place to);
+  /// Points the index from a record to its durable copy. Returns false if the record has left the log.
+  bool relocate(const record_place& from, record_place to);
 
   /// Keeps a copy that was read back aside. Later truncations and starts apply to it, too.
   /// It cannot join the entries yet: those between may follow in later copies.

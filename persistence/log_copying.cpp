@@ -8,17 +8,25 @@
 #include "persistence/copy_rules.hpp"
 
 #include <limits>
+#include <ranges>
 #include <utility>
 
 namespace troupe {
 
+/// A log with one group never copies, unless it forgets groups: their dead records may follow that group's live ones.
+bool log_storage::has_several_groups() const {
+  const auto has_records = [](const group_log& log) { return log.start_segment() != 0 || !log.places().empty(); };
+  return options_.listed_groups
+      || !(groups_ | std::views::values | std::views::filter(has_records) | std::views::drop(1)).empty();
+}
+
 /// Returns the next step, if one is due. A step without records only repeats the starts in its segment.
 std::shared_ptr<copy_step> log_storage::plan_copies() {
   // After a step that failed, the next one waits for a change. On a full disk, the persister paces the tries.
-  if (groups_.size() < 2 || !unsynced_copies_.empty() || !(std::exchange(may_copy_, false) || is_full()))
+  if (!has_several_groups() || !unsynced_copies_.empty() || !(std::exchange(may_copy_, false) || is_full()))
     return nullptr;
   const auto oldest = oldest_needed();
-  if (!is_worth_copying(measure_usage(groups_, segments_, oldest), options_.segment_bytes, is_short_of_room())
+  if (!is_worth_copying(measure_usage(live_, segments_, oldest), options_.segment_bytes, is_short_of_room())
       || !has_room_to_copy(oldest))
     return nullptr;
   auto step = std::make_shared<copy_step>(files_, oldest);
@@ -51,7 +59,8 @@ void log_storage::write_copies() {
   failed_ = true; // Until it turns out well.
   const auto first_lsn = tail_.end().next_lsn;
   for (auto& each : copies) {
-    if (!groups_.at(each.group).has_whole(each.from) && !TROUPE_MUTANT(copies_dropped_entries))
+    const auto log = groups_.find(each.group); // The group may have been forgotten meanwhile.
+    if (log == groups_.end() || (!log->second.has_whole(each.from) && !TROUPE_MUTANT(copies_dropped_entries)))
       continue;
     const auto payload = each.entries.payload().view();
     if (!make_room(record_bytes(payload.size())))
@@ -74,7 +83,10 @@ void log_storage::write_copies() {
 /// Call it only when all records are durable.
 void log_storage::relocate_copies() {
   for (const auto& each : std::exchange(unsynced_copies_, {})) {
-    groups_.at(each.group).relocate(each.from, each.to);
+    if (const auto log = groups_.find(each.group); log != groups_.end() && log->second.relocate(each.from, each.to)) {
+      live_.remove(each.from);
+      live_.add(each.to);
+    }
     may_retire_ = true;
     may_copy_ = true;
   }

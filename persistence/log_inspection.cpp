@@ -27,8 +27,8 @@ constexpr int attempts = 5;
 /// One look at a data directory.
 class inspector {
 public:
-  inspector(file_system& files, std::string path, std::string log)
-      : files_{files}, path_{std::move(path)}, log_{std::move(log)} {}
+  inspector(file_system& files, std::string path, std::string log, group_list listed)
+      : files_{files}, path_{std::move(path)}, log_{std::move(log)}, listed_{std::move(listed)} {}
 
   log_inspection look() {
     attempt([&] { look_at_identity(); });
@@ -100,9 +100,9 @@ private:
   /// Reads the log; if that fails, counts what is good before.
   recovered_log read() {
     try {
-      return read_whole_log(files_, log_, owner_);
+      return read_whole_log(files_, log_, owner_, listed_);
     } catch (const std::runtime_error&) {
-      found_.records = count_good_records(files_, log_, owner_);
+      found_.records = count_good_records(files_, log_, owner_, listed_);
       throw;
     }
   }
@@ -110,7 +110,7 @@ private:
   void look_at_ends() {
     if (!is_log_read_ && files_.exists(log_))
       try {
-        log_read_ = salvage_log(files_, log_, owner_);
+        log_read_ = salvage_log(files_, log_, owner_, listed_);
       } catch (const std::runtime_error&) {
         // It is said already what is wrong; a snapshot may be left.
       }
@@ -122,7 +122,7 @@ private:
   void look_at_votes() {
     if (!has_log_ && !files_.exists(log_ + "/votes"))
       return;
-    vote_file votes{files_, log_, owner_, false};
+    vote_file votes{files_, log_, owner_, false, listed_};
     for (const auto group : votes.groups())
       if (const auto number = votes.of(group).lost; number != 0)
         found_.losses.push_back({group, number});
@@ -140,6 +140,8 @@ private:
     std::map<group_id, found_snapshots> usable;
     std::vector<log_problem> passed_over;
     for (auto& [each, may_be_passed_over] : snapshots_in(files_, log_, owner_)) {
+      if (!is_listed(listed_, each.group))
+        continue;
       auto& of_group = usable[each.group];
       if (!each.problem)
         of_group.whole.push_back({each.at, 0, 0});
@@ -171,6 +173,7 @@ private:
   file_system& files_;
   std::string path_;
   std::string log_;
+  group_list listed_;
   disk_identity owner_;
   bool has_log_ = false;
   bool is_log_read_ = false;
@@ -203,13 +206,14 @@ std::string to_string(log_verdict verdict) {
   return "";
 }
 
-log_inspection verify_log(file_system& files, const std::string& data_directory, group_id group) {
+log_inspection verify_log(file_system& files, const std::string& data_directory, group_id group,
+                          const group_list& listed) {
   only_reading guarded{files};
   const auto log = replica_directory::path_of(data_directory, group);
   log_inspection found;
   for (int i = 0; i < attempts; ++i) {
     const auto before = moment(guarded, log);
-    found = inspector{guarded, data_directory, log}.look();
+    found = inspector{guarded, data_directory, log, listed}.look();
     found.is_restless = found.verdict != log_verdict::intact && moment(guarded, log) != before;
     if (!found.is_restless)
       break;

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "persistence/file_system.hpp"
+#include "persistence/group_list.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
@@ -87,7 +88,8 @@ struct log_inspection {
 
 /// Reads all of a data directory as a start would: identity, log, votes, hint, snapshots. If a node is at work in it,
 /// what changed meanwhile is read again. Throws `io_error` if this user may not read it.
-/// Another `group` than 0 names a sharded node's replica.
-[[nodiscard]] log_inspection verify_log(file_system& files, const std::string& data_directory, group_id group = {});
+/// Another `group` than 0 names a sharded node's replica. `listed` is as in `log_options::listed_groups`.
+[[nodiscard]] log_inspection verify_log(file_system& files, const std::string& data_directory, group_id group = {},
+                                        const group_list& listed = {});
 
 } // namespace troupe

@@ -39,8 +39,8 @@ std::string made(file_system& files, std::string directory, bool must_exist) {
 }
 
 recovered_log read(file_system& files, const std::string& directory, const log_options& options) {
-  return options.may_lose ? read_log_or_good_part(files, directory, options.identity)
-                          : read_whole_log(files, directory, options.identity);
+  return options.may_lose ? read_log_or_good_part(files, directory, options.identity, options.listed_groups)
+                          : read_whole_log(files, directory, options.identity, options.listed_groups);
 }
 
 /// Returns the error for an `operation` that has just found no room.
@@ -60,11 +60,10 @@ log_storage::log_storage(file_system& files, std::string directory, log_options 
     : log_storage{files, directory, options, read(files, made(files, directory, options.must_exist), options)} {}
 
 log_storage::log_storage(file_system& files, std::string directory, log_options options, recovered_log log)
-    : files_{files}, directory_{std::move(directory)}, options_{options}, votes_{files_, directory_, options_.identity,
-                                                                                 !options.must_exist && !log.end},
-      snapshots_{files_, directory_ + "/snapshots", options_.identity}, supply_{files_, directory_,
-                                                                                whole_blocks(options.segment_bytes),
-                                                                                options.prewrite} {
+    : files_{files}, directory_{std::move(directory)}, options_{options},
+      votes_{files_, directory_, options_.identity, !options.must_exist && !log.end, options.listed_groups},
+      snapshots_{files_, directory_ + "/snapshots", options_.identity},
+      supply_{files_, directory_, whole_blocks(options.segment_bytes), options.prewrite} {
   TROUPE_ASSERT(options_.segment_bytes >= smallest_segment_bytes && options_.segment_bytes <= largest_segment_bytes,
                 "a segment has 4 KiB to 1 GiB");
   options_.segment_bytes = whole_blocks(options_.segment_bytes);
@@ -96,6 +95,8 @@ log_storage::log_storage(file_system& files, std::string directory, log_options 
     adopt(std::move(log));
   else
     create();
+  for (const auto& [group, entries] : groups_)
+    live_.add(entries);
   begin_anew();
   // Last: from now on the loss may be told, and whatever is missing is not of its making.
   cut_for_ = std::max(cut_for_, votes_.newest_loss());
@@ -129,7 +130,7 @@ void log_storage::judge(recovered_log& log) {
 
 /// A failed sync is never retried. Unless snapshots replace its segment, only a new start finds out what it has left.
 void log_storage::sync_segments(const recovered_log& log) {
-  skipped_damage skipped{files_, directory_, options_.identity};
+  skipped_damage skipped{files_, directory_, options_.identity, options_.listed_groups};
   for (const auto& [number, salt] : log.salts)
     try {
       sync_file(files_, directory_ + "/" + segment_name(number));
@@ -194,18 +195,21 @@ log_storage::~log_storage() {
   }
 }
 
-/// Reads all snapshots. Throws if one is missing that is needed; changes nothing.
+/// Reads all snapshots, and changes nothing. Throws if a needed one is missing, unless the groups are listed.
+/// Then `recover` throws for that group alone.
 void log_storage::judge_snapshots() {
   static const found_snapshots none;
-  const auto& all = snapshots_.read_all();
+  const auto& all = snapshots_.read_all(options_.listed_groups);
   const bool is_shared = votes_.groups().size() > 1;
   for (const auto& [group, log] : groups_) {
     const auto at = all.find(group);
     const auto& found = at == all.end() ? none : at->second;
-    if (report_.lost && (is_without_beginning(group) || lacks_damaged_snapshot(log, found)))
-      if (const auto start = new_beginning(log, found, votes_.of(group).current_term, is_shared)) {
-        beginnings_[group] = *start;
-        report_.begun_anew[group] = start->before.index;
+    const bool has_failed = options_.listed_groups && lacks_snapshot(log.start(), found);
+    if (report_.lost && (is_without_beginning(group) || lacks_damaged_snapshot(log, found) || has_failed))
+      if (const auto start = new_beginning(log, found, votes_.of(group).current_term, is_shared);
+          start || options_.listed_groups) {
+        beginnings_[group] = start.value_or(log_start{});
+        report_.begun_anew[group] = beginnings_[group].before.index;
         continue;
       }
     if (is_without_beginning(group))
@@ -216,11 +220,13 @@ void log_storage::judge_snapshots() {
                           damage::corrupt,
                           {},
                           keep_the_directory()};
-    require_no_gap(directory_ + "/snapshots", group, log.start(), found);
+    if (!has_failed)
+      require_no_gap(directory_ + "/snapshots", group, log.start(), found);
   }
   for (const auto& [group, found] : all) {
     report_.damaged_snapshots.insert(report_.damaged_snapshots.end(), found.damaged.begin(), found.damaged.end());
-    if (!beginnings_.contains(group) && has_needed(found.whole, start_of(group).oldest_snapshot))
+    if (!beginnings_.contains(group) && !(options_.listed_groups && lacks_snapshot(start_of(group), found))
+        && has_needed(found.whole, start_of(group).oldest_snapshot))
       outdated_[group] = start_of(group).oldest_snapshot;
   }
 }
@@ -240,10 +246,7 @@ void log_storage::begin_anew() {
   for (const auto& [group, start] : std::exchange(beginnings_, {})) {
     if (!make_room(record_bytes(start_payload_bytes)))
       throw no_room_to("make a segment of the log in", directory_);
-    record_header header;
-    header.group = group;
-    header.voids = report_.begun_anew.contains(group);
-    groups_[group].begin(start, header.voids, tail_.add(start, header).segment);
+    add_start(group, start, report_.begun_anew.contains(group));
   }
   if (!flush() || !sync_segment())
     throw no_room_to("write where the log begins anew in", directory_);

@@ -192,7 +192,8 @@ std::optional<bad_record> log_reader::walk(const std::string& path, readable_fil
       return look_behind(segment);
     if (auto bad = take(path, segment, *found))
       return bad;
-    skipped_.note_good(found->header);
+    if (is_listed(listed_, found->header.group))
+      skipped_.note_good(found->header);
     const auto size = record_bytes(found->header.payload_bytes);
     const auto offset = std::exchange(end.offset, end.offset + size);
     end.chain = found->checksum;
@@ -235,6 +236,8 @@ std::optional<bad_record> log_reader::take(const std::string& path, readable_fil
   const auto bytes = segment.at(end.offset, size);
   if (bytes.size() < size)
     return bad_record{end.offset, size, unreadable_words(*segment.unreadable_at())};
+  if (!is_listed(listed_, header.group))
+    return std::nullopt;
   if (!bytes.ends_with(trailer_of(header.payload_bytes)))
     return bad_record{end.offset, size, "the record's trailer is not whole"};
   const auto payload = bytes.substr(record_header_bytes, header.payload_bytes);
@@ -475,13 +478,18 @@ bool log_reader::note_damage(const storage_error& damaged) {
 }
 
 /// Skips the bad record at the end, if its header is good and names a copy, or entries that continue their log.
+/// Any record of a forgotten group may be skipped.
 bool log_reader::skip_entries(readable_file& segment) {
   auto& end = *log_.end;
   const auto found = decode_header(segment.at(end.offset, record_header_bytes), end.segment.salt);
-  if (!found || !skipped_.may_be_bad_entries(found->header) || !index_entries(found->header))
+  if (!found)
     return false;
   const auto& header = found->header;
-  skipped_.note_bad_entries(header);
+  if (is_listed(listed_, header.group)) {
+    if (!skipped_.may_be_bad_entries(header) || !index_entries(header))
+      return false;
+    skipped_.note_bad_entries(header);
+  }
   end = {end.segment, end.offset + record_bytes(header.payload_bytes), end.next_lsn + 1, found->checksum};
   log_.unproven = {end.offset, {}};
   segment.resume_at(end.offset);

@@ -35,8 +35,8 @@ struct record_header;
 
 class log_reader {
 public:
-  log_reader(file_system& files, std::string directory, const disk_identity& owner)
-      : files_{files}, directory_{std::move(directory)}, owner_{owner} {}
+  log_reader(file_system& files, std::string directory, const disk_identity& owner, group_list listed)
+      : files_{files}, directory_{std::move(directory)}, owner_{owner}, listed_{std::move(listed)} {}
 
   recovered_log read();
   std::uint64_t count_good();
@@ -86,8 +86,9 @@ private:
   file_system& files_;
   std::string directory_;
   disk_identity owner_;
+  group_list listed_;
   recovered_log log_;
-  skipped_damage skipped_{files_, directory_, owner_};
+  skipped_damage skipped_{files_, directory_, owner_, listed_};
   /// How many damaged places the walk has met, and how many it may skip.
   std::size_t damages_ = 0;
   std::optional<std::size_t> most_skipped_;

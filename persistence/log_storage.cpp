@@ -36,6 +36,7 @@ std::vector<group_id> log_storage::groups() const {
 
 recovered_group log_storage::recover(group_id group, std::size_t tail_bytes) {
   check_usable();
+  note_group(group);
   recovered_group found;
   found.vote = votes_.of(group);
   found.start = start_of(group);
@@ -61,6 +62,29 @@ recovered_group log_storage::recover(group_id group, std::size_t tail_bytes) {
   if (first <= log.last())
     found.tail = read_records(files_, resolve({group, first, log.last(), std::numeric_limits<std::size_t>::max()}));
   return found;
+}
+
+void log_storage::note_group(group_id group) {
+  if (options_.listed_groups)
+    options_.listed_groups->insert(group);
+}
+
+void log_storage::require_listed(group_id group) const {
+  if (!is_listed(options_.listed_groups, group))
+    throw storage_error{directory_, "group " + std::to_string(group.value()) + " was deleted from this disk",
+                        damage::none};
+}
+
+void log_storage::forget(group_id group) {
+  TROUPE_ASSERT(options_.listed_groups.has_value(), "only a log with a list of its groups forgets one");
+  options_.listed_groups->erase(group);
+  if (const auto log = groups_.extract(group))
+    live_.remove(log.mapped());
+  votes_.forget(group);
+  snapshots_.forget(group);
+  outdated_.erase(group);
+  may_retire_ = true;
+  may_copy_ = true;
 }
 
 void log_storage::submit(std::vector<log_write> writes, std::function<void()> done) {
@@ -113,8 +137,10 @@ bool log_storage::save_votes() {
 /// Puts the writes into the log, in order, up to the first record that there is no room for.
 void log_storage::write_records() {
   for (auto& each : unwritten_)
-    if (const auto vote = std::exchange(each.vote, std::nullopt))
+    if (const auto vote = std::exchange(each.vote, std::nullopt)) {
+      note_group(each.group);
       votes_.put(each.group, *vote);
+    }
   if (!if_room([this] { votes_.flush(); }) && !save_votes())
     return;
   for (; next_write_ < unwritten_.size(); ++next_write_) {
@@ -153,14 +179,22 @@ bool log_storage::begin(group_id group, const log_start& start) {
     return true;
   if (!make_room(record_bytes(start_payload_bytes)))
     return false;
-  record_header header;
-  header.group = group;
-  header.voids = !log.has(start.before);
-  log.begin(start, header.voids, tail_.add(start, header).segment);
+  add_start(group, start, !log.has(start.before));
   outdated_[group] = start.oldest_snapshot;
   may_retire_ = true;
   may_copy_ = true;
   return true;
+}
+
+/// Call it after `make_room`.
+void log_storage::add_start(group_id group, const log_start& start, bool voids) {
+  record_header header;
+  header.group = group;
+  header.voids = voids;
+  auto& log = groups_[group];
+  live_.remove(log);
+  log.begin(start, voids, tail_.add(start, header).segment);
+  live_.add(log);
 }
 
 bool log_storage::truncate(group_id group, log_index from) {
@@ -169,7 +203,10 @@ bool log_storage::truncate(group_id group, log_index from) {
     return true;
   if (!make_room(record_bytes(0)))
     return false;
-  groups_[group].truncate(from);
+  auto& log = groups_[group];
+  live_.remove(log);
+  log.truncate(from);
+  live_.add(log);
   may_copy_ = true;
   if (TROUPE_MUTANT(P12))
     return true;
@@ -187,7 +224,9 @@ bool log_storage::append(group_id group, const entry_batch& batch) {
   if (!make_room(record_bytes(batch.payload().size())))
     return false;
   const auto header = header_of(record_type::entries, group, batch);
-  groups_[group].append(tail_.add(header, batch.payload().view()), batch.term());
+  const auto place = tail_.add(header, batch.payload().view());
+  groups_[group].append(place, batch.term());
+  live_.add(place);
   return true;
 }
 
@@ -195,19 +234,15 @@ bool log_storage::append(group_id group, const entry_batch& batch) {
 void log_storage::repeat_starts() {
   if (!may_retire_)
     return;
-  auto needed = tail_.segment().number;
-  for (const auto& [group, log] : groups_)
-    if (!log.places().empty())
-      needed = std::min(needed, log.bytes_by_segment().begin()->first);
-  for (auto& [group, log] : groups_) {
-    if (needed == segments_.begin()->first || log.start_segment() == 0 || log.start_segment() >= needed)
+  const auto needed = live_.oldest_with_entries(tail_.segment().number);
+  if (needed == segments_.begin()->first || live_.oldest_with_start(needed) == needed)
+    return;
+  for (const auto& [group, log] : groups_) { // At most once for each segment.
+    if (log.start_segment() == 0 || log.start_segment() >= needed)
       continue;
     if (!make_room(record_bytes(start_payload_bytes)))
       return; // The segments stay a while.
-    record_header header;
-    header.group = group;
-    const auto start = log.start();
-    log.begin(start, false, tail_.add(start, header).segment);
+    add_start(group, log_start{log.start()}, false);
   }
 }
 
@@ -302,6 +337,7 @@ log_hint log_storage::hint() const {
 
 read_plan log_storage::plan_read(const log_range& range) {
   check_usable();
+  require_listed(range.group);
   return [&files = files_, what = resolve(range)] { return read_records(files, what); };
 }
 
@@ -325,17 +361,20 @@ resolved_read log_storage::resolve(const log_range& range, const std::vector<rec
 
 snapshot_write_plan log_storage::plan_snapshot(group_id group, const snapshot_mark& at) {
   check_usable();
+  require_listed(group);
   return snapshots_.plan_write(group, at);
 }
 
 snapshot_read_plan log_storage::plan_snapshot_read(group_id group, log_index index) {
   check_usable();
+  require_listed(group);
   return snapshots_.plan_read(group, index, index >= start_of(group).before.index);
 }
 
 std::optional<chore> log_storage::next_chore() {
   if (chore_running_ || failed_)
     return std::nullopt;
+  std::ranges::move(snapshots_.removals_of_forgotten(), std::back_inserter(removals_));
   auto next = retire_prefix();
   if (!next && !removals_.empty())
     next = [] {};
@@ -398,6 +437,8 @@ std::optional<std::string> log_storage::find_missing_file() try {
     return hint_path(directory_);
   if (auto path = find_missing_segment())
     return path;
+  if (options_.listed_groups)
+    return std::nullopt;
   std::map<group_id, log_index> starts;
   for (const auto& [group, log] : groups_)
     if (log.start().before.index > log_index{})
@@ -467,10 +508,7 @@ void log_storage::look_after_leaving() {
 }
 
 std::uint32_t log_storage::oldest_needed() const {
-  auto needed = tail_.segment().number;
-  for (const auto& [group, log] : groups_)
-    needed = log.oldest_segment(needed);
-  return needed;
+  return live_.oldest_with_start(live_.oldest_with_entries(tail_.segment().number));
 }
 
 void log_storage::check_usable() const {

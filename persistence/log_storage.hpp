@@ -7,11 +7,14 @@
 /// (terms and votes).
 #pragma once
 
+#include "messages/group_forgetter.hpp"
 #include "messages/sync_reporter.hpp"
 #include "persistence/copy_step.hpp"
 #include "persistence/file_system.hpp"
+#include "persistence/group_list.hpp"
 #include "persistence/group_log.hpp"
 #include "persistence/hint_file.hpp"
+#include "persistence/live_records.hpp"
 #include "persistence/log_tail.hpp"
 #include "persistence/record.hpp"
 #include "persistence/record_reader.hpp"
@@ -56,6 +59,10 @@ struct log_options {
   std::function<void()> on_cached_writes = {};
   /// The files outside the log's directory that a start needs. If there are any, the log `checks_files`.
   std::vector<std::string> needed_files = {};
+  /// If set, a start forgets all other groups, and a damaged or missing snapshot fails only its own group.
+  /// List a group durably before its first write, and unlist it durably before `forget`. Never list it again.
+  /// A log that has forgotten a group needs a list at every start.
+  group_list listed_groups = {};
 };
 
 /// The log of all groups of a node.
@@ -78,7 +85,7 @@ struct log_options {
 ///
 /// Memory: 24 bytes per entry batch in the log, 16 per change of term, about 300 per group, and 48 per
 /// segment that holds entries of a group. No payloads, except those of one step of copying.
-class log_storage final : public storage, public sync_reporter {
+class log_storage final : public storage, public sync_reporter, public group_forgetter {
 public:
   /// Makes the log if the directory has none, else recovers it. Throws `storage_error` if what is there cannot be
   /// trusted or belongs to someone else: then nothing was changed on the disk. `files` must outlive this and everything
@@ -87,7 +94,12 @@ public:
   /// Notes durably how far the log goes.
   ~log_storage() override;
 
+  /// Throws `storage_error` if the group lacks a snapshot that its log needs. The group then keeps all its data.
   [[nodiscard]] recovered_group recover(group_id group, std::size_t tail_bytes) override;
+
+  /// Needs `log_options::listed_groups`. Writes nothing: after a crash, the list has the same effect.
+  /// A plan for the group throws `storage_error` from now on. So it does for a new group, until `recover` or a write.
+  void forget(group_id group) override;
 
   /// `write`, `sync` and then `done`, all before it returns; if writes are held, `done` comes within a `chore_done`.
   void submit(std::vector<log_write> writes, std::function<void()> done) override;
@@ -118,6 +130,7 @@ public:
 
   [[nodiscard]] bool checks_files() const override { return !options_.needed_files.empty(); }
   /// Looks for the segments, the votes, the hint, each group's snapshot, and `log_options::needed_files`.
+  /// With `log_options::listed_groups` it skips the snapshots, since a missing one must not stop the other groups.
   /// A file also counts as missing if it was emptied, or replaced while the log writes to it.
   [[nodiscard]] std::optional<std::string> find_missing_file() override;
 
@@ -165,6 +178,10 @@ private:
   [[nodiscard]] bool truncate(group_id group, log_index from);
   [[nodiscard]] bool append(group_id group, const entry_batch& batch);
   void repeat_starts();
+  void add_start(group_id group, const log_start& start, bool voids);
+  void note_group(group_id group);
+  void require_listed(group_id group) const;
+  [[nodiscard]] bool has_several_groups() const;
   [[nodiscard]] bool make_room(std::uint64_t record_bytes);
   [[nodiscard]] bool flush();
   [[nodiscard]] bool sync_segment();
@@ -190,13 +207,14 @@ private:
 
   file_system& files_;
   std::string directory_;
-  log_options options_;
+  log_options options_; ///< Its list follows the groups that come and go.
   vote_file votes_;
   snapshot_store snapshots_;
   segment_supply supply_;
   std::optional<hint_file> hint_;
   recovery_report report_;
   std::unordered_map<group_id, group_log> groups_;
+  live_records live_; ///< Of `groups_`.
   /// Where the log goes on.
   log_tail tail_;
   /// From the first of the log to the one it goes on in.

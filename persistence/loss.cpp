@@ -82,12 +82,12 @@ private:
 };
 
 recovered_log read_what_is_good(file_system& files, const std::string& directory, const disk_identity& owner,
-                                const storage_error& damaged) {
+                                const storage_error& damaged, const group_list& listed) {
   try {
-    const vote_file votes{files, directory, owner, false};
+    const vote_file votes{files, directory, owner, false, listed};
     const auto is_unfinished = unfinished_loss(votes, find_hint(files, directory, owner)) != 0;
     if (is_unfinished || damaged.records())
-      return read_good_part(files, directory, owner, damaged, is_unfinished);
+      return read_good_part(files, directory, owner, damaged, is_unfinished, listed);
   } catch (const storage_error& besides) {
     throw combined_error(damaged, besides);
   }
@@ -96,28 +96,30 @@ recovered_log read_what_is_good(file_system& files, const std::string& directory
 
 } // namespace
 
-recovered_log read_log_or_good_part(file_system& files, const std::string& directory, const disk_identity& owner) {
+recovered_log read_log_or_good_part(file_system& files, const std::string& directory, const disk_identity& owner,
+                                    const group_list& listed) {
   try {
-    return read_whole_log(files, directory, owner);
+    return read_whole_log(files, directory, owner, listed);
   } catch (const storage_error& damaged) {
     if (damaged.kind() == damage::none)
       throw;
-    return read_what_is_good(files, directory, owner, damaged);
+    return read_what_is_good(files, directory, owner, damaged, listed);
   }
 }
 
-recovered_log salvage_log(file_system& files, const std::string& directory, const disk_identity& owner) {
+recovered_log salvage_log(file_system& files, const std::string& directory, const disk_identity& owner,
+                          const group_list& listed) {
   recovered_log log;
   try {
-    log = read_log_or_good_part(files, directory, owner);
+    log = read_log_or_good_part(files, directory, owner, listed);
   } catch (const storage_error& damaged) {
     if (damaged.kind() == damage::none)
       throw;
-    log = log_reader{files, directory, owner}.salvage(damaged);
+    log = log_reader{files, directory, owner, listed}.salvage(damaged);
   }
   if (log.report.lost) // A snapshot that the entries continue replaces a lost start record.
     std::erase_if(log.report.lost->without_beginning, [&](group_id group) {
-      skipped_damage skipped{files, directory, owner};
+      skipped_damage skipped{files, directory, owner, listed};
       skipped.note_missing(group, log.groups.at(group).places().front().first.before());
       return skipped.cover(log);
     });

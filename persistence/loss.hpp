@@ -28,10 +28,11 @@ namespace troupe {
 /// All of the log; or, if bits of it went bad, what is good. Changes nothing. Throws `storage_error` for what is no
 /// damage of bits: what an operator can have done, and can undo; if bits went bad as well, it says both.
 [[nodiscard]] recovered_log read_log_or_good_part(file_system& files, const std::string& directory,
-                                                  const disk_identity& owner);
+                                                  const disk_identity& owner, const group_list& listed = {});
 
 /// The same for tools that only read. It also returns what is good if segments are missing or cut, or the votes are lost.
-[[nodiscard]] recovered_log salvage_log(file_system& files, const std::string& directory, const disk_identity& owner);
+[[nodiscard]] recovered_log salvage_log(file_system& files, const std::string& directory, const disk_identity& owner,
+                                        const group_list& listed = {});
 
 /// The number of a loss that is declared, and for which the log may not have been cut yet. 0: there is none.
 [[nodiscard]] std::uint64_t unfinished_loss(const vote_file& votes, const std::optional<found_hint>& hint);

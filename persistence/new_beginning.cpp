@@ -18,8 +18,7 @@ std::optional<log_start> new_beginning(const group_log& left, const found_snapsh
 }
 
 bool lacks_damaged_snapshot(const group_log& left, const found_snapshots& found) {
-  const auto begins_behind = left.start().before.index;
-  return begins_behind > log_index{} && !has_needed(found.whole, begins_behind) && !found.damaged.empty();
+  return lacks_snapshot(left.start(), found) && !found.damaged.empty();
 }
 
 } // namespace troupe

@@ -6,17 +6,19 @@
 
 namespace troupe {
 
-recovered_log read_whole_log(file_system& files, const std::string& directory, const disk_identity& owner) {
-  return log_reader{files, directory, owner}.read();
+recovered_log read_whole_log(file_system& files, const std::string& directory, const disk_identity& owner,
+                             const group_list& listed) {
+  return log_reader{files, directory, owner, listed}.read();
 }
 
 recovered_log read_good_part(file_system& files, const std::string& directory, const disk_identity& owner,
-                             const storage_error& cause, bool may_be_draft) {
-  return log_reader{files, directory, owner}.read_good_part(cause, may_be_draft);
+                             const storage_error& cause, bool may_be_draft, const group_list& listed) {
+  return log_reader{files, directory, owner, listed}.read_good_part(cause, may_be_draft);
 }
 
-std::uint64_t count_good_records(file_system& files, const std::string& directory, const disk_identity& owner) {
-  return log_reader{files, directory, owner}.count_good();
+std::uint64_t count_good_records(file_system& files, const std::string& directory, const disk_identity& owner,
+                                 const group_list& listed) {
+  return log_reader{files, directory, owner, listed}.count_good();
 }
 
 void clear_behind(file_system& files, const std::string& path, const log_end& end, std::uint64_t upto, hint_file& hint,

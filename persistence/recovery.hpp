@@ -3,6 +3,7 @@
 #pragma once
 
 #include "persistence/file_system.hpp"
+#include "persistence/group_list.hpp"
 #include "persistence/group_log.hpp"
 #include "persistence/hint_file.hpp"
 #include "persistence/segment.hpp"
@@ -122,19 +123,22 @@ struct recovered_log {
 /// What this cannot see, because nothing durable speaks of it: a whole sector of zeros, or zeros up to the end, in what
 /// was synced after the hint was synced last. That is at most some milliseconds of work, or 64 syncs, and only if the
 /// power went as well: else the hint is never behind.
-[[nodiscard]] recovered_log read_whole_log(file_system& files, const std::string& directory, const disk_identity& owner);
+///
+/// Of a group that is not `listed`, only the headers of records are read. They link the other records.
+[[nodiscard]] recovered_log read_whole_log(file_system& files, const std::string& directory, const disk_identity& owner,
+                                           const group_list& listed = {});
 
 /// Reads what `read_log` refuses, for `cause`, up to the first needed record that is bad or missing, and says so in
 /// `report.lost`. Changes nothing. `may_be_draft`: a start that was cut short may have left the segment with the damage
 /// as what it was to become. Throws `storage_error` if the log cannot end there: a segment is missing, or is
 /// not what its name says.
 [[nodiscard]] recovered_log read_good_part(file_system& files, const std::string& directory, const disk_identity& owner,
-                                           const storage_error& cause, bool may_be_draft);
+                                           const storage_error& cause, bool may_be_draft, const group_list& listed);
 
 /// Records from the log's beginning up to the first that is bad or missing: how far a log is good that `read_log`
 /// refuses. The beginning is where the hint says; without one, what is there.
 [[nodiscard]] std::uint64_t count_good_records(file_system& files, const std::string& directory,
-                                               const disk_identity& owner);
+                                               const disk_identity& owner, const group_list& listed = {});
 
 /// Writes the rebuilt headers over the damaged ones, durably. Call it before a record that they come from is undone.
 void write_rebuilt_headers(file_system& files, const std::string& directory, const recovered_log& log);

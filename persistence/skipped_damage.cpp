@@ -57,7 +57,7 @@ std::optional<std::map<group_id, log_start>> skipped_damage::find_starts(const g
   const auto is_known = [this](group_id group) { return damaged_up_to_.contains(group); };
   if (groups.empty()
       || (has_gap_ && needs_all_groups_
-          && !std::ranges::all_of(vote_file{files_, directory_, owner_, false}.groups(), is_known)))
+          && !std::ranges::all_of(vote_file{files_, directory_, owner_, false, listed_}.groups(), is_known)))
     return std::nullopt;
   std::map<group_id, log_start> starts;
   for (const auto& [group, damaged] : damaged_up_to_) {

@@ -19,8 +19,8 @@ class skipped_damage {
 public:
   using group_logs = std::unordered_map<group_id, group_log>;
 
-  skipped_damage(file_system& files, std::string directory, const disk_identity& owner)
-      : files_{files}, directory_{std::move(directory)}, owner_{owner} {}
+  skipped_damage(file_system& files, std::string directory, const disk_identity& owner, group_list listed)
+      : files_{files}, directory_{std::move(directory)}, owner_{owner}, listed_{std::move(listed)} {}
 
   /// Returns whether `note_bad_entries` can account for a record with this header.
   [[nodiscard]] bool may_be_bad_entries(const record_header& header) const;
@@ -53,6 +53,7 @@ private:
   file_system& files_;
   std::string directory_;
   disk_identity owner_;
+  group_list listed_;
   std::map<group_id, std::vector<snapshot_mark>> snapshots_;
   /// After a gap, nothing is known of the groups that are missing here.
   std::map<group_id, log_index> damaged_up_to_;

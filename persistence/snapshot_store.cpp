@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <charconv>
 #include <exception>
+#include <limits>
 #include <set>
 #include <utility>
 
@@ -44,6 +45,10 @@ std::vector<snapshot_name> names_of(file_system& files, const std::string& direc
     if (const auto name = to_snapshot_name(each); name && name->group == group)
       found.push_back(*name);
   return found;
+}
+
+std::string draft_path(const std::string& directory, const snapshot_name& name, std::uint64_t number) {
+  return directory + "/" + to_file_name(name) + "." + std::to_string(number) + std::string{draft_suffix};
 }
 
 /// Removes the drafts up to the last of `in_use`, but not those. A full disk may have refused that to their writers.
@@ -103,14 +108,41 @@ snapshot_mark read_snapshot(file_system& files, const std::string& directory, co
 snapshot_store::snapshot_store(file_system& files, std::string directory, const disk_identity& owner)
     : files_{files}, directory_{std::move(directory)}, owner_{owner} {}
 
-const std::map<group_id, found_snapshots>& snapshot_store::read_all() {
+const std::map<group_id, found_snapshots>& snapshot_store::read_all(const group_list& listed) {
   read_before_.clear();
+  if (listed)
+    known_.emplace();
   if (!files_.exists(directory_))
     return read_before_;
+  std::map<group_id, std::vector<snapshot_name>> names;
   for (const auto& each : files_.list(directory_))
-    if (const auto name = to_snapshot_name(each); name && !read_before_.contains(name->group))
-      read_before_.emplace(name->group, read(name->group));
+    if (const auto name = to_snapshot_name(each); name && is_listed(listed, name->group))
+      names[name->group].push_back(*name);
+    else if (name)
+      unlisted_.push_back(each);
+  for (const auto& [group, its] : names) {
+    read_before_.emplace(group, read(its));
+    if (known_)
+      for (const auto& each : its)
+        (*known_)[group].push_back({each.at});
+  }
   return read_before_;
+}
+
+snapshot_store::name_finder snapshot_store::plan_names(group_id group) const {
+  if (!known_)
+    return [&files = files_, directory = directory_, group] { return names_of(files, directory, group); };
+  std::map<std::string, snapshot_name> by_path; // Sorted as in a listing.
+  if (const auto its = known_->find(group); its != known_->end())
+    for (const auto& each : its->second)
+      by_path.try_emplace(directory_ + "/" + to_file_name({group, each.at}), group, each.at);
+  return [&files = files_, by_path = std::move(by_path)] {
+    std::vector<snapshot_name> found;
+    for (const auto& [path, name] : by_path)
+      if (files.exists(path))
+        found.push_back(name);
+    return found;
+  };
 }
 
 std::vector<unusable_snapshot> snapshot_store::sync_all() {
@@ -131,7 +163,9 @@ std::vector<unusable_snapshot> snapshot_store::sync_all() {
 std::vector<std::string> snapshot_store::open() {
   if (!files_.exists(directory_))
     files_.make_directories(directory_);
-  std::vector<std::string> removed;
+  auto removed = std::exchange(unlisted_, {});
+  for (const auto& name : removed)
+    discard_file(files_, directory_ + "/" + name);
   for (const auto& name : files_.list(directory_))
     if (name.ends_with(draft_suffix) && name.find(draft_infix) != name.npos) {
       discard_file(files_, directory_ + "/" + name);
@@ -143,17 +177,22 @@ std::vector<std::string> snapshot_store::open() {
 
 found_snapshots snapshot_store::find(group_id group) {
   auto before = read_before_.extract(group);
-  return before ? std::move(before.mapped()) : read(group);
+  return before ? std::move(before.mapped()) : read(plan_names(group)());
 }
 
-found_snapshots snapshot_store::read(group_id group) const {
+found_snapshots snapshot_store::read(const std::vector<snapshot_name>& names) const {
   found_snapshots found;
-  for (const auto& name : names_of(files_, directory_, group)) {
+  for (const auto& name : names) {
+    const auto group = name.group;
     const auto path = directory_ + "/" + to_file_name(name);
     try {
       found.whole.push_back(read_snapshot(files_, directory_, name, owner_));
     } catch (const damaged_snapshot& damage) {
       found.damaged.push_back({group, path, damage.offset().value_or(0), damage.why()});
+    } catch (const storage_error& misnamed) {
+      if (!known_ || misnamed.kind() == damage::none)
+        throw;
+      found.damaged.push_back({group, path, misnamed.offset().value_or(0), misnamed.why()});
     } catch (const io_error& error) {
       // What a device cannot read back is damage like any other.
       if (!error.is_unreadable())
@@ -178,10 +217,16 @@ std::optional<std::string> snapshot_store::find_missing(const std::map<group_id,
   return directory_ + "/" + hex(uncovered.begin()->first.value(), group_digits) + "-*" + std::string{suffix};
 }
 
-chore snapshot_store::removal_below(group_id group, log_index index) const {
-  return [&files = files_, directory = directory_, group, index] {
+chore snapshot_store::removal_below(group_id group, log_index index) {
+  auto find_names = plan_names(group);
+  auto discard_drafts = plan_discarding(group);
+  if (known_) // A snapshot that is still being written stays known, for the next removal.
+    std::erase_if((*known_)[group], [&](const known_file& each) { return each.at.index < index && each.use.expired(); });
+  return [&files = files_, directory = directory_, find_names = std::move(find_names),
+          discard_drafts = std::move(discard_drafts), index] {
+    discard_drafts();
     std::vector<std::string> outdated;
-    for (const auto& name : names_of(files, directory, group)) {
+    for (const auto& name : find_names()) {
       if (TROUPE_MUTANT(S6) ? name.at.index < index : name.at.index >= index)
         continue;
       outdated.push_back(directory + "/" + to_file_name(name));
@@ -192,30 +237,70 @@ chore snapshot_store::removal_below(group_id group, log_index index) const {
   };
 }
 
-snapshot_write_plan snapshot_store::plan_write(group_id group, const snapshot_mark& at) {
+void snapshot_store::forget(group_id group) {
   read_before_.erase(group);
-  const auto path = directory_ + "/" + to_file_name({group, at.at});
-  const auto number = std::make_shared<const std::uint64_t>(++drafts_);
+  if (known_->contains(group))
+    forgotten_.push_back(group);
+}
+
+std::vector<chore> snapshot_store::removals_of_forgotten() {
+  std::vector<chore> removals;
+  std::erase_if(forgotten_, [&](group_id group) {
+    if (!std::ranges::all_of((*known_)[group], [](const known_file& each) { return each.use.expired(); }))
+      return false;
+    removals.push_back(removal_below(group, log_index{std::numeric_limits<log_index::rep>::max()}));
+    known_->erase(group);
+    return true;
+  });
+  return removals;
+}
+
+/// Returns the work that removes the group's known drafts which nobody writes any more.
+chore snapshot_store::plan_discarding(group_id group) const {
+  std::vector<std::string> abandoned;
+  if (known_ && known_->contains(group))
+    for (const auto& each : known_->at(group))
+      if (each.draft != 0 && each.use.expired())
+        abandoned.push_back(draft_path(directory_, {group, each.at}, each.draft));
+  return [&files = files_, abandoned = std::move(abandoned)] {
+    for (const auto& each : abandoned)
+      discard_file(files, each);
+  };
+}
+
+/// Notes a new draft. Returns the work that removes abandoned ones.
+chore snapshot_store::note_draft(const snapshot_name& name, const std::shared_ptr<const std::uint64_t>& number) {
+  if (known_) {
+    (*known_)[name.group].push_back({name.at, *number, number});
+    return plan_discarding(name.group);
+  }
   drafts_in_use_[*number] = number;
   std::erase_if(drafts_in_use_, [](const auto& each) { return each.second.expired(); });
   std::set<std::uint64_t> in_use;
   for (const auto& each : drafts_in_use_)
     in_use.insert(each.first);
-  return [&files = files_, path, number, in_use, header = snapshot_header{owner_, group, at.at, at.time}] {
-    const auto directory = directory_of(path);
+  return [&files = files_, directory = directory_, in_use] { discard_abandoned_drafts(files, directory, in_use); };
+}
+
+snapshot_write_plan snapshot_store::plan_write(group_id group, const snapshot_mark& at) {
+  read_before_.erase(group);
+  const snapshot_name name{group, at.at};
+  const auto number = std::make_shared<const std::uint64_t>(++drafts_);
+  return [&files = files_, directory = directory_, name, number, discard_drafts = note_draft(name, number),
+          header = snapshot_header{owner_, group, at.at, at.time}] {
     if (!files.exists(directory) && files.exists(directory_of(directory)))
       unless_full([&] { files.make_directories(directory); });
-    unless_full([&] { discard_abandoned_drafts(files, directory, in_use); });
-    const auto draft = path + "." + std::to_string(*number) + std::string{draft_suffix};
-    return create_snapshot_file(files, path, draft, header, number);
+    unless_full(discard_drafts);
+    return create_snapshot_file(files, directory + "/" + to_file_name(name), draft_path(directory, name, *number),
+                                header, number);
   };
 }
 
 snapshot_read_plan snapshot_store::plan_read(group_id group, log_index index, bool is_needed) const {
-  return [&files = files_, directory = directory_, owner = owner_, group, index,
+  return [&files = files_, directory = directory_, owner = owner_, find_names = plan_names(group), group, index,
           is_needed]() -> std::unique_ptr<snapshot_reader> {
     std::optional<snapshot_name> wanted; // Of two terms, which no log agrees to, the later one.
-    for (const auto& name : names_of(files, directory, group))
+    for (const auto& name : find_names())
       if (name.at.index == index)
         wanted = name;
     const auto path = directory + "/" + to_file_name(wanted.value_or(snapshot_name{group, {{}, index}}));
@@ -243,10 +328,14 @@ bool has_needed(const std::vector<snapshot_mark>& whole, log_index oldest) {
   return !whole.empty() && whole.back().at.index >= oldest;
 }
 
+bool lacks_snapshot(const log_start& start, const found_snapshots& found) {
+  return start.before.index > log_index{} && !has_needed(found.whole, start.before.index);
+}
+
 void require_no_gap(const std::string& directory, group_id group, const log_start& start,
                     const found_snapshots& found) {
   const auto begins_behind = start.before.index;
-  if (begins_behind == log_index{} || has_needed(found.whole, begins_behind) || TROUPE_MUTANT(P11))
+  if (!lacks_snapshot(start, found) || TROUPE_MUTANT(P11))
     return;
   auto why = "the log of group " + std::to_string(group.value()) + " begins behind index "
       + std::to_string(begins_behind.value()) + ", and "

@@ -6,9 +6,11 @@
 /// What has another name is left alone.
 #pragma once
 
+#include "persistence/group_list.hpp"
 #include "persistence/snapshot_file.hpp"
 #include "troupe/storage.hpp"
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -32,6 +34,9 @@ struct found_snapshots {
 
 /// Is one of those snapshots, oldest first, not outdated?
 [[nodiscard]] bool has_needed(const std::vector<snapshot_mark>& whole, log_index oldest);
+
+/// Returns whether no whole snapshot reaches the start of the log.
+[[nodiscard]] bool lacks_snapshot(const log_start& start, const found_snapshots& found);
 
 /// What a log does not have any more, a snapshot must stand for: throws `storage_error` if none does. `directory` is
 /// where they are.
@@ -60,7 +65,10 @@ public:
 
   /// Reads every snapshot of every group, checksum by checksum; changes nothing. Throws `storage_error` for a file that
   /// is not ours, of an unknown format, or under the name of another.
-  [[nodiscard]] const std::map<group_id, found_snapshots>& read_all();
+  ///
+  /// With a list, it leaves the other groups' snapshots to `open`, which removes them. A misnamed file counts as
+  /// damaged. The store then remembers each group's files, and never lists the directory after `open`.
+  [[nodiscard]] const std::map<group_id, found_snapshots>& read_all(const group_list& listed = {});
 
   /// Makes the contents durable that `read_all` has found. Returns older snapshots that the device cannot sync, which
   /// `find` then leaves out. Throws `io_error` if that happens to a group's newest.
@@ -78,7 +86,12 @@ public:
   void remove_below(group_id group, log_index index) { removal_below(group, index)(); }
 
   /// The same, to be carried out later and elsewhere.
-  [[nodiscard]] chore removal_below(group_id group, log_index index) const;
+  [[nodiscard]] chore removal_below(group_id group, log_index index);
+
+  /// Has the group's snapshots removed. Needs a list in `read_all`.
+  void forget(group_id group);
+  /// Returns that work, for the forgotten groups that write no snapshot any more.
+  [[nodiscard]] std::vector<chore> removals_of_forgotten();
 
   [[nodiscard]] snapshot_write_plan plan_write(group_id group, const snapshot_mark& at);
   /// If the snapshot `is_needed` and missing, the plan throws `deleted_snapshot`.
@@ -88,7 +101,19 @@ public:
   [[nodiscard]] std::optional<std::string> find_missing(const std::map<group_id, log_index>& starts) const;
 
 private:
-  [[nodiscard]] found_snapshots read(group_id group) const;
+  /// A snapshot that may be on the disk, whole or as a draft.
+  struct known_file {
+    log_position at;
+    std::uint64_t draft = 0;            ///< 0: a start has found it.
+    std::weak_ptr<const void> use = {}; ///< Expires when its plan and its sink have ended.
+  };
+  /// Returns a group's snapshots, oldest first. May run on another thread.
+  using name_finder = std::function<std::vector<snapshot_name>()>;
+
+  [[nodiscard]] name_finder plan_names(group_id group) const;
+  [[nodiscard]] chore note_draft(const snapshot_name& name, const std::shared_ptr<const std::uint64_t>& number);
+  [[nodiscard]] chore plan_discarding(group_id group) const;
+  [[nodiscard]] found_snapshots read(const std::vector<snapshot_name>& names) const;
 
   file_system& files_;
   std::string directory_;
@@ -98,6 +123,10 @@ private:
   std::map<std::uint64_t, std::weak_ptr<const void>> drafts_in_use_;
   /// What `read_all` has found, until somebody asks.
   std::map<group_id, found_snapshots> read_before_;
+  /// Only with a list of groups. Listing the directory would take longer with every group.
+  std::optional<std::map<group_id, std::vector<known_file>>> known_;
+  std::vector<std::string> unlisted_; ///< Files for `open` to remove.
+  std::vector<group_id> forgotten_;   ///< Their files are still known.
 };
 
 } // namespace troupe

@@ -62,10 +62,14 @@ std::optional<sector_content> decode_sector(std::string_view sector, std::uint32
 
 } // namespace
 
-vote_file::vote_file(file_system& files, std::string directory, disk_identity owner, bool may_create)
+vote_file::vote_file(file_system& files, std::string directory, disk_identity owner, bool may_create,
+                     const group_list& listed)
     : files_{files}, directory_{std::move(directory)}, owner_{owner} {
   if (files_.exists(path())) {
     read();
+    for (const auto group : groups())
+      if (!is_listed(listed, group))
+        forget(group);
     return;
   }
   if (!may_create)
@@ -109,6 +113,13 @@ void vote_file::put(group_id group, const hard_state& state) {
   slots_[number].state = state;
   if (!std::exchange(slots_[number].changed, true))
     changed_.push_back(number);
+}
+
+void vote_file::forget(group_id group) {
+  if (const auto found = slot_of_.extract(group)) {
+    slots_[found.mapped()].used = false;
+    holes_.push_back(found.mapped());
+  }
 }
 
 std::uint64_t vote_file::declare_loss() {

@@ -2,11 +2,14 @@
 /// Terms and votes of all groups: one file, `votes`, beside the segments.
 ///
 /// The file is a header of 4096 bytes and then every slot twice, 512 bytes each: first copies of all slots, then second
-/// copies of all slots. A group keeps its slot for ever. A changed vote goes to both copies, which one sync makes
+/// copies of all slots. A group keeps its slot while it is listed. A changed vote goes to both copies, which one sync makes
 /// durable. Of two copies that differ the one of the higher generation counts. So a crash leaves the old vote or the
 /// new one, which nobody was told of yet. A sector that goes bad, in a crash or by itself, has a copy in another block
 /// of the device. Every sector has a checksum from the day the file is made, so zeros are damage too. More slots come
 /// by a new file under the same name.
+///
+/// A forgotten group's slot stays as it is, until another group takes it. Its generation then goes on rising, so the
+/// new group's vote wins against a copy that a crash has left old. That also keeps the numbers of losses unique.
 ///
 /// Header (format version 1, little-endian):
 ///
@@ -35,6 +38,7 @@
 
 #include "persistence/disk_identity.hpp"
 #include "persistence/file_system.hpp"
+#include "persistence/group_list.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
@@ -51,13 +55,18 @@ class vote_file {
 public:
   /// Makes the file if it is missing and `may_create`, else reads it. Throws `storage_error` if a term or vote may be
   /// lost: a missing or shortened file, or a slot whose newest generation cannot be known.
-  vote_file(file_system& files, std::string directory, disk_identity owner, bool may_create);
+  /// The slots of groups that are not `listed` are free.
+  vote_file(file_system& files, std::string directory, disk_identity owner, bool may_create,
+            const group_list& listed = {});
 
   /// What is remembered of the group, the unsynced included; term 0 for a new one.
   [[nodiscard]] hard_state of(group_id group) const;
 
   /// Remembers the state from now on; on disk with the next `flush`. Nothing is done if it is remembered already.
   void put(group_id group, const hard_state& state);
+
+  /// Frees the group's slot. Writes nothing.
+  void forget(group_id group);
 
   /// Records that every group may have lost acknowledged entries. Heals first. Gives each group a loss number above all
   /// earlier ones, durable in both copies on return. Returns that number, or 0 if there is no group and so nothing was
@@ -104,7 +113,7 @@ private:
     group_id group;
     std::uint64_t generation = 0;
     hard_state state;
-    bool used = false;    ///< Belongs to a group, permanently.
+    bool used = false;    ///< Belongs to a group that is not forgotten.
     bool changed = false; ///< Put, not yet flushed.
   };
 
@@ -124,7 +133,7 @@ private:
   std::size_t capacity_ = 0;
   std::vector<slot> slots_;
   std::unordered_map<group_id, std::uint32_t> slot_of_;
-  /// Unused slots below the last used one: a crash took their first vote.
+  /// Unused slots below the last used one: a crash took their first vote, or their group is forgotten.
   std::vector<std::uint32_t> holes_;
   std::vector<std::uint32_t> changed_;
   bool unsynced_ = false;
