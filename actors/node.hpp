@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/peer/handles.hpp"
+#include "actors/persister/shared_log.hpp"
 #include "messages/membership.hpp"
 #include "messages/protocol.hpp"
 #include "troupe/peer.hpp"
@@ -26,10 +27,14 @@ struct level_parts {
   bool keeps_elapsed_time = false;  ///< Likewise.
   bool is_named_alone = false;      ///< Likewise.
   std::function<void(log_index)> before_state_moves = {}; ///< See `checkpoints::move_listener`.
+  /// From `replica_opened`. With it, a peer on a shared disk is made without blocking.
+  /// If `make_peer` throws, the caller sends `release_log`.
+  std::shared_ptr<recovered_replica> recovered = {};
 };
 
 /// `make`, for those who want to see all of the peer's actors. Throws as `make` does. With `known`, the newest
-/// committed configuration that its node has noted, members can change; the peer then needs a store of its own.
+/// committed configuration that its node has noted, members can change. The peer then needs a store of its own,
+/// or `level_parts::recovered`.
 [[nodiscard]] peer_troupe make_peer(caf::actor_system& system, peer_parts parts,
                                     const std::optional<membership>& known = {}, const level_parts& levels = {});
 

@@ -37,4 +37,14 @@ struct peer_insides {
 /// Only for the simulator, whose one thread runs all actors. Unlike a request, it leaves the run as it is.
 [[nodiscard]] peer_insides look_into(const peer_actor& peer);
 
+/// A shared disk cannot serve this peer any more, so the peer ends. The disk serves the other groups.
+struct log_failed {
+  std::string why;
+};
+
+/// A peer, as a shared disk sees it.
+using log_failure_listener = caf::typed_actor<reacts_to<log_failed>>;
+
 } // namespace troupe
+
+TROUPE_LOCAL_MESSAGE(log_failed)

@@ -9,6 +9,8 @@
 
 namespace troupe {
 
-[[nodiscard]] disk_worker_actor spawn_disk_worker(caf::actor_system& system, placement where, fatal_handler on_fatal);
+/// If the disk `is_shared`, a failed read ends only the peer that has asked for it.
+[[nodiscard]] disk_worker_actor spawn_disk_worker(caf::actor_system& system, placement where, fatal_handler on_fatal,
+                                                  bool is_shared = false);
 
 } // namespace troupe

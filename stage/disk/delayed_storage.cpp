@@ -14,12 +14,23 @@ void disk_valve::open() {
 delayed_storage::delayed_storage(stage_runtime& runtime, dice chance, sync_latency latency,
                                  std::unique_ptr<two_step_storage> under, std::shared_ptr<durable_model> model,
                                  std::shared_ptr<disk_valve> valve)
-    : runtime_{runtime}, chance_{chance}, latency_{latency}, under_{std::move(under)}, model_{std::move(model)},
+    : delayed_storage{runtime,
+                      chance,
+                      latency,
+                      std::move(under),
+                      [model = std::move(model)](group_id) { return model; },
+                      std::move(valve)} {}
+
+delayed_storage::delayed_storage(stage_runtime& runtime, dice chance, sync_latency latency,
+                                 std::unique_ptr<two_step_storage> under, model_finder model_of,
+                                 std::shared_ptr<disk_valve> valve)
+    : runtime_{runtime}, chance_{chance}, latency_{latency}, under_{std::move(under)}, model_of_{std::move(model_of)},
       valve_{std::move(valve)}, powered_{std::make_shared<bool>(true)} {}
 
 recovered_group delayed_storage::recover(group_id group, std::size_t tail_bytes) {
   auto found = under_->recover(group, tail_bytes);
-  if (const auto loss = model_->recovered(found))
+  const auto model = model_of_(group);
+  if (const auto loss = model ? model->recovered(found) : std::nullopt)
     runtime_.judge().fail("after a crash a node is not what it had promised: " + *loss);
   return found;
 }
@@ -27,7 +38,9 @@ recovered_group delayed_storage::recover(group_id group, std::size_t tail_bytes)
 void delayed_storage::submit(std::vector<log_write> writes, std::function<void()> done) {
   if (!*powered_)
     return;
-  model_->submitted(writes);
+  for (const auto& each : writes)
+    if (auto model = model_of_(each.group))
+      unsynced_models_.emplace_back(std::move(model))->submitted({each});
   const auto break_sync = std::exchange(valve_->break_sync, nullptr);
   if (break_sync)
     break_sync(true);
@@ -75,7 +88,8 @@ void delayed_storage::complete(std::function<void()> done) {
       retry_sync();
     return;
   }
-  model_->synced();
+  for (const auto& model : std::exchange(unsynced_models_, {}))
+    model->synced();
   done();
 }
 

@@ -2,6 +2,7 @@
 /// A disk that takes its time: the real log, with a virtual latency between writing and being durable.
 #pragma once
 
+#include "messages/group_forgetter.hpp"
 #include "messages/sync_reporter.hpp"
 #include "stage/checkers/durable_model.hpp"
 #include "stage/engine/runtime.hpp"
@@ -35,6 +36,8 @@ public:
   /// Is something of what was written held for lack of room? It is not durable after a sync, but after one that follows
   /// a chore.
   [[nodiscard]] virtual bool is_holding() const { return false; }
+  /// See `group_forgetter`.
+  virtual void forget(group_id /*group*/) {}
 };
 
 /// How long syncs take: uniform between the two.
@@ -65,10 +68,16 @@ struct disk_valve {
 
 /// One life's use of a node's disk. When it is destroyed, or its power cut, what was not synced is no longer anybody's
 /// business here: nothing completes any more.
-class delayed_storage final : public storage, public sync_reporter {
+class delayed_storage final : public storage, public sync_reporter, public group_forgetter {
 public:
+  /// Returns the model of a group; null if it has none.
+  using model_finder = std::function<std::shared_ptr<durable_model>(group_id)>;
+
   delayed_storage(stage_runtime& runtime, dice chance, sync_latency latency, std::unique_ptr<two_step_storage> under,
                   std::shared_ptr<durable_model> model, std::shared_ptr<disk_valve> valve);
+  /// For a log that several groups share. Each write goes to its own group's model.
+  delayed_storage(stage_runtime& runtime, dice chance, sync_latency latency, std::unique_ptr<two_step_storage> under,
+                  model_finder model_of, std::shared_ptr<disk_valve> valve);
 
   [[nodiscard]] recovered_group recover(group_id group, std::size_t tail_bytes) override;
   void submit(std::vector<log_write> writes, std::function<void()> done) override;
@@ -81,6 +90,7 @@ public:
   [[nodiscard]] std::optional<chore> when_idle() override;
   [[nodiscard]] bool is_full() const override { return under_->is_full(); }
   void report_syncs_to(std::function<void()> report) override { report_sync_ = std::move(report); }
+  void forget(group_id group) override { under_->forget(group); }
 
   /// The power goes: nothing is written, synced or completed from now on.
   void cut_power();
@@ -94,7 +104,8 @@ private:
   dice chance_;
   sync_latency latency_;
   std::unique_ptr<two_step_storage> under_;
-  std::shared_ptr<durable_model> model_;
+  model_finder model_of_;
+  std::vector<std::shared_ptr<durable_model>> unsynced_models_; ///< Of the writes under way.
   std::shared_ptr<disk_valve> valve_;
   std::shared_ptr<bool> powered_;
   std::function<void()> held_; ///< Completes what is held.

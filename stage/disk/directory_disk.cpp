@@ -45,7 +45,10 @@ std::unique_ptr<two_step_storage> directory_disk::open() {
   disk_ = directory_->uuid();
   boot_ = directory_->boot();
   start_ids_ = directory_->start_ids();
-  auto log = std::make_unique<two_step_log>(*files_, directory_->log_path(), options_of(*directory_));
+  auto options = options_of(*directory_);
+  if (list_groups)
+    options.listed_groups = list_groups(*files_, place);
+  auto log = std::make_unique<two_step_log>(*files_, directory_->log_path(), options);
   if (wrap_replica_)
     replicas_ = std::make_shared<replica_directory>(
         *files_, place, options_of(*directory_),
@@ -180,6 +183,10 @@ recovered_group directory_disk::recover_copy(group_id group, std::uint64_t seed)
   const data_directory directory{*copy, place, cluster, node_, members_, uuid{}};
   auto options = options_of(directory);
   options.may_lose = false; // A crash loses nothing.
+  if (list_groups)
+    options.listed_groups = list_groups(*copy, place);
+  if (options.listed_groups)
+    return two_step_log{*copy, directory.log_path(), options}.recover(group, 1 << 20);
   if (group != no_group && !replica_directory::read_list(*copy, place).replicas.contains(group))
     throw storage_error{replica_directory::path_of(place, group), "is not listed", damage::corrupt};
   two_step_log log{*copy, replica_directory::path_of(place, group), options};

@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,11 @@ public:
 
   /// The process ends, and all that it has written stays.
   void end_process();
+
+  /// If set, `open` calls it with the data directory, for `log_options::listed_groups`. So does `recover_copy`.
+  std::function<std::optional<std::set<group_id>>(file_system&, const std::string& directory)> list_groups;
+  /// `wipe` and `put_back` replace it.
+  [[nodiscard]] file_system& files() { return *files_; }
 
   // The replicas of a sharded node.
   using replica_wrapper =

@@ -35,6 +35,7 @@ public:
     return log_.plan_snapshot_read(group, index);
   }
   std::optional<chore> when_idle() override { return log_.when_idle(); }
+  void forget(group_id group) override { log_.forget(group); }
 
   bool is_full() const override { return log_.is_full(); }
   [[nodiscard]] const recovery_report& report() const { return log_.report(); }

@@ -36,6 +36,7 @@ inline constexpr std::string_view local_message_names =
     "sharding::shard_news sharding::shard_notice sharding::shard_outcomes sharding::transfer_order sink_finished "
     "node_attached node_refused handle_event::actor_exited "
     "port_submission slice_due signs_of_life handle_request handle_due host_probed handle_event::released "
+    "forget_replica log_failed open_replica replica_opened "
     "snapshot_checked snapshot_job snapshot_reply snapshot_written start start_all start_all_reply start_reply "
     "state_built state_view_taken stop_link stop_peer store_promise submission_accepted submission_answered "
     "submission_refused submit subscribe_to_leadership take_snapshot take_state_view ticket_shown timeout_now "
