@@ -61,13 +61,21 @@ TEST_CASE("SIGHUP has a node open its log anew and take the log level from its f
   CHECK_FALSE(has(contents(node.self().log), "event=stopping")); // No warning.
 }
 
+TEST_CASE("A reload that needs a restart is a warning") {
+  rotated_node node{"log-level = \"warn\"\nmax-memory = \"200MiB\"\n"};
+  node.configure("log-level = \"warn\"\nmax-memory = \"100MiB\"\n");
+  CHECK(has(node.hang_up(), "needs_restart=\"max-memory\""));
+  CHECK(has(contents(node.self().log), "level=warning event=reloaded"));
+}
+
 TEST_CASE("A log that cannot be opened anew when SIGHUP comes goes on into the old file, and says why") {
   rotated_node node{""};
   const auto old = node.self().log + ".old";
   std::filesystem::rename(node.self().log, old);
   std::filesystem::create_directory(node.self().log);
   node.self().process->send_signal(SIGHUP);
-  const auto words = "event=reloaded reopened=none not_reopened=\"" + node.self().log + ": Is a directory\"";
+  const auto words =
+      "level=warning event=reloaded reopened=none not_reopened=\"" + node.self().log + ": Is a directory\"";
   CHECK_MESSAGE(comes_true([&] { return has(contents(old), words); }), contents(old));
 }
 

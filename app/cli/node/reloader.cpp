@@ -63,9 +63,11 @@ void reloader::reload_settings() {
   const auto change = take_over(settings_, std::get<node_settings>(*options));
   const auto level = spdlog::level::from_str(settings_.log_level);
   logs().set_level(std::min(level, logs().level())); // The next line appears if either level allows it.
-  logs().info("event=reloaded reopened={} not_reopened={} taken={} needs_restart={} log_level={}",
-              as_log_list(logs_now.paths), as_log_list(logs_now.wrong), as_log_list(change.taken),
-              as_log_list(change.needs_restart), settings_.log_level);
+  const bool is_complete = change.needs_restart.empty() && logs_now.wrong.empty();
+  logs().log(is_complete ? spdlog::level::info : spdlog::level::warn,
+             "event=reloaded reopened={} not_reopened={} taken={} needs_restart={} log_level={}",
+             as_log_list(logs_now.paths), as_log_list(logs_now.wrong), as_log_list(change.taken),
+             as_log_list(change.needs_restart), settings_.log_level);
   logs().set_level(level);
 }
 
