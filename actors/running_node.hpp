@@ -87,6 +87,8 @@ public:
 
   /// Returns a number that differs for each start of a node.
   [[nodiscard]] std::uint64_t start_id() const { return directory_->start_ids().front(); }
+  /// Returns the identity of the data directory.
+  [[nodiscard]] uuid disk() const { return directory_->uuid(); }
   /// Null unless the node is sharded.
   [[nodiscard]] sharding::shard_handle shards() const { return shards_ ? shards_->handle() : sharding::shard_handle{}; }
 
@@ -115,7 +117,8 @@ private:
   std::optional<sharding::shard_node> shards_;
   std::map<peer_id, dialer_actor> dialers_;
   acceptor_actor acceptor_;
-  link_listener keeper_;
+  link_listener keeper_; ///< The guard of `guarded_keeper_`, which passes all messages on.
+  caf::actor guarded_keeper_;
   founder_actor founder_; ///< Empty if the cluster was founded before this start.
   caf::actor guard_;
   endpoint bound_;

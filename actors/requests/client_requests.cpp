@@ -350,7 +350,7 @@ void client_requests::tick() {
 
 void client_requests::close() {
   for (const auto& each : forwarded_.take_if([](const auto&) { return true; }))
-    refuse(each.who, each.is_refused ? refusal::stopped : refusal::no_leader);
+    refuse(each.who, refusal::stopped);
   for (const auto& each : std::exchange(kept_, {}))
     refuse(each.who, refusal::stopped);
   refuse(line_.take_behind(log_index{}), refusal::uncertain);

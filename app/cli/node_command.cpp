@@ -386,6 +386,7 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   for_clients.links = node.acceptor();
   for_clients.shards = node.shards();
   for_clients.home = {settings.id.value(), options.peer.seed};
+  for_clients.disk = node.disk();
   stored_limit limit{*files, options.data_directory, settings.max_memory};
   for_clients.stored_limit = limit.load();
   for_clients.store_limit = [limit](std::uint64_t bytes) mutable { return limit.store(bytes); };

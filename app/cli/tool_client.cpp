@@ -31,7 +31,39 @@ usefulness usefulness_of(const std::variant<node_status, no_status>& reply,
   return !is_preferred || is_preferred(status) ? usefulness::preferred : usefulness::has_leader;
 }
 
+/// A later one says more: waiting may end a refusal, but it changes no login.
+enum class try_failure { unreachable, may_have_run, login, refused, none };
+
+try_failure failure_of(const cluster_connection::result& tried) {
+  switch (tried.outcome) {
+  case try_outcome::unreachable: return try_failure::unreachable;
+  case try_outcome::untrusted: return try_failure::login;
+  case try_outcome::refused: return try_failure::refused;
+  case try_outcome::replied: return is_login_refusal(tried.replies.front()) ? try_failure::login : try_failure::none;
+  default: return try_failure::may_have_run;
+  }
+}
+
 } // namespace
+
+bool is_login_refusal(const resp_reply& reply) {
+  return reply.is_error("WRONGPASS") || reply.is_error("NOAUTH") || reply.is_error("DENIED");
+}
+
+cluster_connection::result call_past_logins(cluster_connection& nodes, const cluster_connection::command_list& commands,
+                                            retry_policy policy, duration timeout) {
+  auto result = nodes.call(commands, policy, timeout);
+  const auto is_refused = [&] {
+    return !result.replies.empty() && std::ranges::all_of(result.replies, is_login_refusal);
+  };
+  for (auto left = nodes.addresses().size() - 1; left > 0 && is_refused(); --left) {
+    nodes.move_to(nodes.position() + 1);
+    const bool may_have_run = result.may_have_run;
+    result = nodes.call(commands, policy, timeout);
+    result.may_have_run |= may_have_run;
+  }
+  return result;
+}
 
 cluster_connection connection_to(const endpoint_list& at, const server_access& access, duration timeout) {
   return {at, access.login(), access.credentials, share_of(timeout, at.size())};
@@ -93,21 +125,43 @@ std::variant<node_status, no_status> tool_client::choose(const std::function<boo
   return no_status{false, failures + (is_login_slow ? hint : "")};
 }
 
+cluster_connection::result tool_client::try_each(const std::vector<std::string>& command,
+                                                 std::optional<instant> repeats_until) {
+  const auto count = nodes_.addresses().size();
+  const auto first = nodes_.position();
+  cluster_connection::result best;
+  auto best_at = first;
+  for (auto at = first; at < first + count && (at == first || !repeats_until || now() < *repeats_until); ++at) {
+    nodes_.move_to(at);
+    const auto deadline = repeats_until.value_or(now() + timeout_);
+    const bool is_chosen = at == first && !repeats_until;
+    auto tried =
+        try_once(command, {is_chosen ? deadline : std::min(deadline, now() + share_of(timeout_, count)), deadline});
+    const auto failure = failure_of(tried);
+    if (failure == try_failure::none || (failure == try_failure::may_have_run && !repeats_until))
+      return tried;
+    if (at == first || failure > failure_of(best)) {
+      best = std::move(tried);
+      best_at = at;
+    }
+  }
+  nodes_.move_to(best.replies.front().is_lost() && repeats_until ? nodes_.position() + 1 : best_at);
+  return best;
+}
+
 resp_reply tool_client::call(const std::vector<std::string>& command) {
-  const auto deadline = now() + timeout_;
-  return try_once(command, {deadline, deadline}).replies.front();
+  return try_each(command, std::nullopt).replies.front();
 }
 
 cluster_connection::result tool_client::call_any(const std::vector<std::string>& command, instant deadline) {
-  const auto count = nodes_.addresses().size();
-  for (std::size_t tries = 1;; ++tries) {
-    auto tried = try_once(command, {std::min(deadline, now() + share_of(timeout_, count)), deadline});
-    if (!tried.replies.front().is_lost())
-      return tried;
+  return try_each(command, deadline);
+}
+
+std::variant<node_status, no_status> tool_client::poll_status(instant deadline) {
+  auto status = status_in(call_any({"TROUPE", "STATUS"}, deadline).replies.front());
+  if (const auto* known = std::get_if<node_status>(&status); known != nullptr && known->leader == nobody)
     nodes_.move_to(nodes_.position() + 1);
-    if (tries == count || now() >= deadline)
-      return tried;
-  }
+  return status;
 }
 
 } // namespace troupe

@@ -22,6 +22,14 @@ namespace troupe {
 /// Returns how a subcommand ends that has found no usable node.
 [[nodiscard]] exit_code exit_code_of(const no_status& none);
 
+/// Returns whether a node has refused the login. Another may accept it, since each has its own password and TLS mode.
+[[nodiscard]] bool is_login_refusal(const resp_reply& reply);
+
+/// Like `cluster_connection::call`, but also moves on from each node that refuses the login.
+[[nodiscard]] cluster_connection::result call_past_logins(cluster_connection& nodes,
+                                                          const cluster_connection::command_list& commands,
+                                                          retry_policy policy, duration timeout);
+
 class tool_client {
 public:
   tool_client(const endpoint_list& at, const server_access& access, duration timeout);
@@ -34,11 +42,15 @@ public:
   [[nodiscard]] std::variant<node_status, no_status>
   choose(const std::function<bool(const node_status&)>& is_preferred = {});
 
-  /// Sends `command` once, to the chosen node.
+  /// Sends `command` to the chosen node. If that one has certainly not run it, the others are tried, once each.
   [[nodiscard]] resp_reply call(const std::vector<std::string>& command);
 
-  /// Sends `command` to the nodes in turn, until one replies or `deadline` has come. It must be harmless to repeat.
+  /// Sends `command` to the nodes in turn, until one does not refuse it or `deadline` has come.
+  /// It must be harmless to repeat.
   [[nodiscard]] cluster_connection::result call_any(const std::vector<std::string>& command, instant deadline);
+
+  /// Returns a status for a subcommand that waits. After a node without a leader, the next call asks another.
+  [[nodiscard]] std::variant<node_status, no_status> poll_status(instant deadline);
 
   /// Returns the address of the chosen node.
   [[nodiscard]] const endpoint& address() const { return nodes_.addresses()[nodes_.position()]; }
@@ -47,6 +59,9 @@ public:
 private:
   /// Tries HTTP if the present address does not speak RESP.
   [[nodiscard]] cluster_connection::result try_once(const std::vector<std::string>& command, retries::deadlines until);
+  /// Tries each node once, from the chosen one on. If all fail, it stays with the one that has said most.
+  [[nodiscard]] cluster_connection::result try_each(const std::vector<std::string>& command,
+                                                    std::optional<instant> repeats_until);
 
   cluster_connection nodes_;
   duration timeout_;

@@ -37,7 +37,7 @@ exit_code refuse_transfer(const tool_client& client, exit_code code, const std::
 exit_code await_new_leaders(tool_client& client, group_leaders former, const transfer_settings& settings) {
   for (const auto until = std::chrono::steady_clock::now() + settings.timeout; !former.empty();
        std::this_thread::sleep_for(std::chrono::milliseconds{5})) {
-    const auto status = status_in(client.call({"TROUPE", "STATUS"}));
+    const auto status = client.poll_status(std::chrono::steady_clock::now() + settings.timeout);
     if (const auto* none = std::get_if<no_status>(&status))
       return refuse_transfer(client, exit_code::unreachable, "the new leaders are unknown: " + none->why);
     const auto present = group_leaders_in(std::get<node_status>(status));
@@ -113,7 +113,7 @@ exit_code run_transfer(const transfer_settings& settings) {
   if (!answer.is_ok())
     return refuse(answer.is_error("CLUSTERDOWN") ? exit_code::no_leader : exit_code::failed, server_error(answer.text));
   for (;;) {
-    const auto said = status_in(client.call({"TROUPE", "STATUS"}));
+    const auto said = client.poll_status(std::chrono::steady_clock::now() + settings.timeout);
     if (const auto* none = std::get_if<no_status>(&said))
       return refuse(exit_code::unreachable, "it hands over, and then did not say who leads: " + none->why);
     const auto& status = std::get<node_status>(said);

@@ -31,9 +31,18 @@ exit_code run_upgrade(const upgrade_settings& settings) {
   if (const auto* none = std::get_if<no_status>(&status); none != nullptr && !none->is_forbidden())
     return fail(exit_code_of(*none), server_error(none->why));
   // An older node would stop at its own level, and call that done.
-  if (const auto* node = std::get_if<node_status>(&status); node != nullptr && is_older_release(node->version))
-    return fail(exit_code::failed, "this node runs an older release; upgrade every member first");
+  const auto is_older = [](const std::variant<node_status, no_status>& one) {
+    const auto* node = std::get_if<node_status>(&one);
+    return node != nullptr && is_older_release(node->version);
+  };
+  const std::string upgrade_first = "this node runs an older release; upgrade every member first";
+  if (is_older(status))
+    return fail(exit_code::failed, upgrade_first);
+  const auto chosen = client.address();
   const auto reply = client.call({"TROUPE", "FINISH-UPGRADE"});
+  if (client.address() != chosen && !reply.is_error() && !reply.is_lost()
+      && is_older(status_in(client.call({"TROUPE", "STATUS"}))))
+    return fail(exit_code::failed, upgrade_first);
   if (reply.is_lost())
     return fail(exit_code::unknown,
                 server_error(reply.text) + "; the level may rise, and it is safe to give the command again");

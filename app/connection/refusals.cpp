@@ -67,6 +67,8 @@ std::string error_reply(std::string_view text) {
 }
 
 std::string refusal_text(refusal why, bool is_write, const node_state& node, store_id store) {
+  if (node.is_removed && refusal_text(why, is_write).starts_with("CLUSTERDOWN")) // The cluster may be well.
+    return std::string{refusal_text(refusal::stopped, is_write)};
   if (store != root_store && node.waits_for.empty()) {
     const auto disks = full_disks_of(node, store);
     if (why == refusal::busy)

@@ -156,6 +156,7 @@ struct node_state {
   [[nodiscard]] feature_level coming_level() const { return std::max(level, promised); }
   bool has_peer = true;     ///< False once the peer has stopped.
   bool is_stopping = false; ///< The node reads no further commands.
+  bool is_removed = false;  ///< The cluster has removed this node, which will soon end.
   std::string waits_for;    ///< Why the cluster is not founded yet; empty once it is.
   membership members;       ///< As committed.
   resp::sentinel sentinel;

@@ -1,6 +1,8 @@
 // The server's part of publish and subscribe: it drives the `channel_hub`, and feeds Sentinel's events into it.
 #include "app/server/server.hpp"
 
+#include "app/connection/refusals.hpp"
+
 namespace troupe::resp {
 
 namespace {
@@ -102,7 +104,8 @@ void server::renew_subscriptions() {
 void server::end_subscribers() {
   if (!node_.channels.log().is_idle())
     node_.settings.show(cluster_settings_); // A waiting CONFIG SET is given up.
-  node_.channels.end_all(node_.sentinel.has_master() ? confirmation_late : no_leader_for_long);
+  const auto why = node_.sentinel.has_master() ? confirmation_late : no_leader_for_long;
+  node_.channels.end_all(node_.is_removed ? refusal_text(refusal::stopped, false) : why);
 }
 
 // -- Sentinel --------------------------------------------------------------------------------------------------------

@@ -40,6 +40,7 @@ TEST_CASE("an embedded node joins with a ticket over TLS, and goes on when the f
   const auto removal = two.change_members({change::remove, peer_id{1}});
   REQUIRE_MESSAGE(removal.what == change_result::kind::done, removal.why);
   CHECK(ended.get_future().get().is_removed);
+  CHECK(one->submit("1").get().refused == refusal::stopped);
   one.reset();
   CHECK(embedding::eventually([&] { return two.submit("1").get().is_answered(); }));
   CHECK(two.state().members.size() == 1);

@@ -68,7 +68,7 @@ public:
 private:
   /// At a node's HTTP port, every answer is an error that says so.
   [[nodiscard]] cluster_connection::result call(const cluster_connection::command_list& commands, bool repeats) {
-    auto result = nodes_.call(commands, policy(repeats), timeout_);
+    auto result = call_past_logins(nodes_, commands, policy(repeats), timeout_);
     auto& answers = result.replies;
     if (!answers.empty() && answers.front().is_lost() && answers.front().text == resp_client::other_protocol)
       if (const auto refusal =

@@ -64,10 +64,10 @@ std::vector<resp_reply> import_target::ask(const cluster_connection::command_lis
     return {};
   const auto deadline = now() + settings_.timeout;
   const auto lacks_room = [](const resp_reply& each) { return each.is_error("OOM"); };
-  auto replies = nodes_.call(commands, {}, settings_.timeout).replies;
+  auto replies = call_past_logins(nodes_, commands, {}, settings_.timeout).replies;
   while (std::ranges::any_of(replies, lacks_room) && now() < deadline) {
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
-    replies = nodes_.call(commands, {}, settings_.timeout).replies;
+    replies = call_past_logins(nodes_, commands, {}, settings_.timeout).replies;
   }
   for (const auto& reply : replies) {
     if (reply.is_error("SUPERSEDED"))
@@ -107,7 +107,8 @@ std::string import_target::failure_in_words(const std::string& failure) const {
 
 std::optional<bool> import_target::is_still_following() {
   const auto timeout = std::min<duration>(settings_.timeout, std::chrono::seconds{3});
-  const auto parts = nodes_.call({stores_.front().command({"STATE"})}, {}, timeout).replies.front().elements;
+  const auto parts =
+      call_past_logins(nodes_, {stores_.front().command({"STATE"})}, {}, timeout).replies.front().elements;
   return parts.size() < 5 ? std::nullopt : std::optional{parts[1].number != 0};
 }
 
@@ -192,7 +193,7 @@ void import_target::run_function_command(const std::vector<std::string>& command
       stores_.front().command({"FUNCTION", std::to_string(run_), std::to_string(stores_.front().steps + 1)}),
       command,
       {"EXEC"}};
-  auto replies = nodes_.call(transaction, {}, settings_.timeout).replies;
+  auto replies = call_past_logins(nodes_, transaction, {}, settings_.timeout).replies;
   if (auto executed = std::move(replies.back().elements); executed.size() == 2)
     replies = std::move(executed);
   const auto failed =

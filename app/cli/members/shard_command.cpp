@@ -101,8 +101,7 @@ public:
     std::string problems;
     for (auto until = clock::now() + timeout_; clock::now() < until;
          std::this_thread::sleep_for(std::chrono::milliseconds{50})) {
-      const auto replies = client_.call_any({"TROUPE", "STATUS"}, until).replies;
-      const auto status = replies.empty() ? no_status{} : status_in(replies.front());
+      const auto status = client_.poll_status(until);
       const auto* known = std::get_if<node_status>(&status);
       const auto shards = known != nullptr ? shards_in(*known) : nlohmann::json{};
       if (!shards.is_object() || shards.at("configuration") < configuration)
