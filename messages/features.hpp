@@ -95,6 +95,9 @@ inline constexpr feature_level whole_stream_reads = 6;       // A stream's read 
 inline constexpr feature_level clock_offsets = 7;            // A `node` whose log began with elapsed time keeps that time.
 inline constexpr feature_level client_handles = 7;           // A handle from `connect` gets no session.
 inline constexpr feature_level user_kills = 7;               // CLIENT KILL USER cannot be sent through the log.
+inline constexpr feature_level user_patches = 7;             // A change of one user hashes and sends all users.
+inline constexpr feature_level skipped_waiters = 7;          // A changed key runs the command of each blocked client.
+inline constexpr feature_level foreseen_work = 7;            // A command is refused only once it has done too much work.
 
 } // namespace feature
 // clang-format on

@@ -128,7 +128,7 @@ std::string listed_line(node_call& c, const std::string& name) {
 
 void list_users(node_call& c) {
   const bool with_rules = c.is(1, "list");
-  const auto& all = c.node.access.table().all();
+  const auto all = c.node.access.table().all();
   c.reply.array(all.size());
   for (const auto& [name, rules] : all)
     c.reply.bulk(with_rules ? listed_line(c, name) : name);

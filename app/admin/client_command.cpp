@@ -189,8 +189,8 @@ std::string finish_user_change(client_state& client) {
   const auto ended = std::move(client.user_change);
   const auto& reply = *ended->reply;
   if (auto& own = client.as; std::exchange(own.is_spared, false)) {
-    if (ended->table && reply == ':' + std::to_string(own.made_at) + "\r\n")
-      own.made_at = ended->table->version();
+    if (ended->version != 0 && reply == ':' + std::to_string(own.made_at) + "\r\n")
+      own.made_at = ended->version;
     --own.generation; // The connection checks its login again.
   }
   return reply.starts_with('-') ? reply.substr(1, reply.size() - 3) : "";
@@ -202,7 +202,7 @@ void client_kill(node_call& c) {
     return c.reply.error(read.wrong);
   const auto& filter = read.filter;
   auto& walk = c.client.walk;
-  if (!walk && filter.user && !c.node.access.table().all().contains(*filter.user))
+  if (!walk && filter.user && c.node.access.table().row_of(*filter.user) == nullptr)
     return c.error_about("ERR No such user ", *filter.user);
   if (!walk)
     walk = walk_for(c.node, filter);

@@ -148,8 +148,15 @@ void call::spend_on(const kv::record& whole) const {
   spend(work_of(whole));
 }
 
+void call::foresee(std::uint64_t work) const {
+  if (!has_level(feature::foreseen_work))
+    return;
+  if (spent_ + work > allowed_)
+    check_work(work);
+}
+
 // Measuring walks all values, so it waits until the free work is spent.
-void call::check_work() const {
+void call::check_work(std::uint64_t coming) const {
   if (!is_work_limited())
     return;
   if (is_work_forbidden_)
@@ -162,7 +169,7 @@ void call::check_work() const {
       if (const auto* found = db.find(each.key); found != nullptr && seen.insert(found).second)
         note_named(work_of(*found));
   }
-  if (spent_ > allowed_)
+  if (spent_ + coming > allowed_)
     refuse_at_limit(too_much_work);
 }
 

@@ -195,13 +195,16 @@ public:
   }
   void spend_on(std::string_view element) const { spend(element_work + element.size()); }
   void spend_on(const kv::record& whole) const;
+  /// From `feature::foreseen_work` on, throws now what `spend` would throw for `work`. It counts nothing.
+  /// A handler calls this before work whose amount it knows.
+  void foresee(std::uint64_t work) const;
   /// Raises the limit for data that the command names otherwise than by a key.
   void note_named(std::uint64_t bytes) const { allowed_ += is_work_forbidden_ ? 0 : work_factor * bytes; }
 
 private:
   static constexpr std::uint64_t work_factor = 32;
 
-  void check_work() const;
+  void check_work(std::uint64_t coming = 0) const;
   void check_scratch() const;
 
   const command* limited_spec_ = nullptr;

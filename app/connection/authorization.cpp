@@ -35,7 +35,7 @@ public:
     if (answer == nullptr)
       return {};
     if (!answer->refused) {
-      connection.node.access.update(users::read_answer(answer->reply).table, true);
+      connection.node.access.update(users::read_answer(answer->reply, connection.node.access.table()).table, true);
       connection.node.access.renew(asked_at_, connection.node.now);
     }
     connection.prepared.has_asked_for_users = true;

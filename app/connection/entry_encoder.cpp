@@ -74,10 +74,9 @@ commands::call_header entry_encoder::header_for(const commands::command& row, st
 }
 
 void entry_encoder::attach(slot_number slot, std::string_view codes) {
-  const auto& users = node_.access.table().all();
-  const auto user = users.find(client_.as.user);
+  const auto* user = node_.access.table().row_of(client_.as.user);
   attachment_.clear();
-  commands::append_attachment(attachment_, slot, user != users.end() ? user->second.rules : std::string_view{}, codes);
+  commands::append_attachment(attachment_, slot, user != nullptr ? user->rules : std::string_view{}, codes);
 }
 
 std::uint64_t entry_encoder::draw() {

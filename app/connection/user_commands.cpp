@@ -13,8 +13,9 @@ namespace troupe::resp {
 
 namespace {
 
-/// The answer brings the new users along, so they count at this node at once. If rights may be gone, the reply then
-/// waits until all other nodes have confirmed the change, or until their leases have ended.
+/// The answer brings the change along, so it counts at this node at once. A node that lacks earlier changes asks for
+/// them. If rights may be gone, the reply waits until all other nodes have confirmed the change, or their leases have
+/// ended.
 class pending_user_change final : public pending_command {
 public:
   /// `user` is the one that ACL SETUSER names; empty for other commands.
@@ -25,7 +26,10 @@ public:
     const auto* answer = std::get_if<answered>(&what);
     if (answer != nullptr && !leases_end_)
       return receive_result(*answer, connection);
-    if (answer != nullptr && (answer->reply == users::all_confirmed || now >= *leases_end_))
+    if (auto& access = connection.node.access; answer != nullptr && access.table().version() < version_)
+      access.update(users::read_answer(answer->reply, access.table()).table, false);
+    if (answer != nullptr
+        && (answer->reply == users::all_confirmed || now >= *leases_end_ || is_in_force(connection.node)))
       return {.is_done = true, .reply = reply_, .was_waiting = true};
     if (answer != nullptr)
       asks_at_ = std::min(now + (pause_ += pause_ / 2), *leases_end_);
@@ -40,31 +44,37 @@ public:
 
 private:
   output receive_result(const answered& answer, connection_state& connection) {
-    const auto changed = users::read_answer(answer.reply);
+    const auto changed = users::read_answer(answer.reply, connection.node.access.table());
     connection.node.access.update(changed.table, false);
     reply_ = changed.reply;
+    version_ = changed.version;
     if (const auto& wanted = connection.client.user_change) {
-      wanted->table = changed.table;
+      wanted->version = version_;
       if (answer.refused) // The connection words the refusal of a preparation as that of a read.
         reply_ = error_reply(refusal_text(*answer.refused, true, connection.node));
     }
-    if (!changed.table || !may_take_rights(*changed.table) || connection.node.other_nodes().empty())
+    if (version_ == 0 || reply_.starts_with('-') || is_in_force(connection.node))
       return {.is_done = true, .reply = reply_};
-    version_ = changed.table->version();
+    connection.node.access.note_change_elsewhere(); // If this node gets no users, it serves none after its lease.
     leases_end_ = connection.node.now + access_control::lease;
     ask(connection);
     return {};
   }
 
-  [[nodiscard]] bool may_take_rights(const users::user_table& after) const {
-    const auto found = after.all().find(user_);
-    const bool is_new = !user_.empty() && found != after.all().end() && found->second.made_at == after.version();
-    return !is_new && !reply_.starts_with('-') && after.version() > 0;
+  /// Returns whether this node has the change, and no other node needs to confirm it. A new user takes no rights.
+  [[nodiscard]] bool is_in_force(const node_state& node) const {
+    const auto& table = node.access.table();
+    const auto* found = user_.empty() ? nullptr : table.row_of(user_);
+    const bool is_new = found != nullptr && found->made_at == version_;
+    return table.version() >= version_ && (is_new || node.other_nodes().empty());
   }
 
   void ask(connection_state& connection) {
     asks_at_.reset();
-    const auto query = users::confirming_query(version_, connection.node.home.node, connection.node.other_nodes());
+    const auto& node = connection.node;
+    const auto known = node.access.table().version();
+    const auto query = known < version_ ? users::users_query(known)
+                                        : users::confirming_query(version_, node.home.node, node.other_nodes());
     connection.requests.submit_preparation(operation::query, query.size(), [&](std::string& out) { out += query; });
   }
 

@@ -15,12 +15,15 @@ void access_control::start(bool is_protected) {
 
 void access_control::update(const users::shared_table& table, bool is_confirmed) {
   const bool is_newer = table && table->version() > table_->version();
-  if (is_newer)
+  if (is_newer) {
+    for (const auto name : table_->names_not_shared_with(*table))
+      permissions_.erase(std::string{name});
     table_ = table;
+  }
   if (knows_users_ ? !is_newer : !is_confirmed)
     return;
-  knows_users_ = true;
-  permissions_.clear();
+  if (!std::exchange(knows_users_, true))
+    permissions_.clear();
   ++generation_;
   renewals_before_change_ = renewals_;
 }
@@ -79,7 +82,7 @@ std::optional<login> access_control::admit(std::string_view name, const std::str
   login made{std::string{name}};
   made.may = permissions_of(made.user);
   made.generation = generation_;
-  made.made_at = table_->all().at(made.user).made_at;
+  made.made_at = table_->row_of(made.user)->made_at;
   made.renewals = renewals_;
   if (!is_confirmed())
     made.provisional = who->needs_no_password ? "" : hash;
@@ -107,10 +110,12 @@ access_control::change access_control::follow(login& one, const client_origin& f
     }
     one.made_at = again->made_at; // The CLIENT KILL USER that this node has missed may be older than the login.
   }
-  const auto found = table_->all().find(one.user);
-  const bool is_there = found != table_->all().end() && (one.is_spared || found->second.made_at == one.made_at);
+  const auto* found = table_->row_of(one.user);
+  const bool is_there = found != nullptr && (one.is_spared || found->made_at == one.made_at);
   const auto before = std::exchange(one.may, is_there ? permissions_of(one.user) : nullptr);
-  return !one.may ? change::ended : one.may->rules() == before->rules() ? change::none : change::permissions;
+  if (!one.may)
+    return change::ended;
+  return one.may == before || one.may->rules() == before->rules() ? change::none : change::permissions;
 }
 
 } // namespace troupe::resp

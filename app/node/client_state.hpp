@@ -70,7 +70,7 @@ struct client_walk {
 struct wanted_user_change {
   std::string entry;
   std::optional<std::string> reply = {}; ///< The entry's, once it holds at all nodes. Or an error.
-  users::shared_table table = {};        ///< The users right after the entry. Null if it was refused.
+  std::uint64_t version = 0;             ///< That of the users right after the entry. 0 if it was refused.
 };
 
 struct client_state : client_options {

@@ -398,8 +398,7 @@ private:
       if (!user.may || user.table || user.rules != attached->rules) {
         user.table.reset();
         user.rules = attached->rules;
-        const users::user_table own{1, {{std::string{request.user}, {1, user.rules}}}};
-        user.may.emplace(table_, own.find(request.user).value_or(users::user{}));
+        user.may.emplace(table_, users::user_with(user.rules));
       }
     } else if (user.table != request.users) { // A user that was deleted meanwhile may run no command.
       user.table = request.users;

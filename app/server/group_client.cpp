@@ -81,7 +81,7 @@ std::optional<instant> group_client::next_user_poll() const {
 
 void group_client::receive_users(const operation_outcome& ended) {
   if (!ended.refused) {
-    node_.access.update(users::read_answer(ended.answer).table, true);
+    node_.access.update(users::read_answer(ended.answer, node_.access.table()).table, true);
     node_.access.renew(users_asked_at_, node_.now);
   }
   awaits_users_ = false;

@@ -10,6 +10,7 @@
 #include "messages/features.hpp"
 
 #include <algorithm>
+#include <optional>
 
 namespace troupe::commands {
 
@@ -154,6 +155,25 @@ std::vector<std::string> awaited_keys(const call& c) {
     if (std::find(keys.begin(), keys.end(), each) == keys.end())
       keys.emplace_back(each);
   return keys;
+}
+
+std::string demand_on(const call& c, std::string_view key) {
+  const auto wanted = awaited_kind(c);
+  std::string demand{static_cast<char>(wanted)};
+  if (wanted != kv::kind::stream)
+    return demand;
+  const auto first = first_stream(c);
+  const auto count = (c.size() - first) / 2;
+  std::optional<std::string_view> group; // The last one counts.
+  for (std::size_t i = 1; i + 1 < first; i += c.is(i, "group") ? 3 : c.is(i, "noack") ? 1 : 2)
+    if (c.is(i, "group"))
+      group = c[i + 1];
+  if (group)
+    return demand.append("g").append(*group);
+  for (auto i = first; i < first + count; ++i)
+    if (c[i] == key)
+      demand.append(" ").append(c[i + count]);
+  return demand;
 }
 
 bool serve_from(call& c, std::string_view key, std::vector<std::string>& undo) {

@@ -25,4 +25,8 @@ namespace troupe::commands {
 /// `undo` becomes a command that puts back what was taken; it stays empty if nothing has to be put back.
 [[nodiscard]] bool serve_from(call& c, std::string_view key, std::vector<std::string>& undo);
 
+/// Returns a text that two blocked commands share only if `key` has something for both or for neither.
+/// For example, all consumers of one group share it.
+[[nodiscard]] std::string demand_on(const call& c, std::string_view key);
+
 } // namespace troupe::commands

@@ -300,7 +300,7 @@ private:
       return false;
     append_argument(out(), next_waiting_ < waiting_.size() ? waiting_[next_waiting_] : "");
     if (++next_waiting_ > waiting_.size() && (users_->version() > 0 || !uploads_.empty()))
-      append_argument(out(), users_->version() > 0 ? users_->encoded() : "");
+      append_argument(out(), users_->version() > 0 ? users_->stored() : "");
     return true;
   }
 

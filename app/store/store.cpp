@@ -478,7 +478,7 @@ bool store::execute(opcode code, command_reader& arguments, bool is_entry, std::
   case opcode::reload: return reload(arguments, is_entry, out);
   case opcode::users:
     if (is_entry || !confirmations_.note(arguments.rest()))
-      return users::carry_out(state_.users, code, arguments.rest(), out);
+      return users::answer_query(*state_.users, arguments.rest(), is_entry, out);
     out += users::all_confirmed;
     return true;
   case opcode::script_code:
@@ -548,10 +548,10 @@ bool store::change(opcode code, command_reader& arguments, std::string& out) {
     out += reply::ok;
     return true;
   case opcode::set_user:
-  case opcode::delete_users: return users::carry_out(state_.users, code, arguments.rest(), out);
+  case opcode::delete_users: return users::carry_out(state_.users, code, arguments.rest(), all_.context().level, out);
   case opcode::end_logins:
     return has_feature(all_.context().level, feature::user_kills)
-        && users::carry_out(state_.users, code, arguments.rest(), out);
+        && users::carry_out(state_.users, code, arguments.rest(), all_.context().level, out);
   case opcode::tick:
     if (!arguments.ended())
       return false;

@@ -10,6 +10,7 @@
 #include "messages/phrases.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace troupe::commands {
 
@@ -178,10 +179,12 @@ bool waiting_clients::enqueue(kv::databases& all, const client_key& who, client&
   ++all.shared().waiting[static_cast<std::size_t>(one.wants)];
   for (auto& key : keys) {
     ++all.shared().awaited[bucket_of(present.number, key)];
+    one.demands.push_back(demand_on(present, key));
     one.keys.emplace_back(present.number, std::move(key));
     all.shared().awaited_keys.insert(one.keys.back());
     auto& queue = queues_[one.keys.back()];
     queue.line.emplace(one.since, who);
+    queue.by_demand[one.demands.back()].insert(one.since);
     if (one.reads_group && ++queue.group_readers == 1)
       ++group_blocking_keys_;
   }
@@ -190,10 +193,14 @@ bool waiting_clients::enqueue(kv::databases& all, const client_key& who, client&
 
 void waiting_clients::leave_queue(kv::databases& all, client& one) {
   --all.shared().waiting[static_cast<std::size_t>(one.wants)];
-  for (const auto& key : one.keys) {
+  for (const auto& [key, demand] : std::views::zip(one.keys, one.demands)) {
     --all.shared().awaited[bucket_of(key.first, key.second)];
     const auto queue = queues_.find(key);
     queue->second.line.erase(one.since);
+    const auto alike = queue->second.by_demand.find(demand);
+    alike->second.erase(one.since);
+    if (alike->second.empty())
+      queue->second.by_demand.erase(alike);
     if (one.reads_group && --queue->second.group_readers == 0)
       --group_blocking_keys_;
     if (queue->second.line.empty()) {
@@ -202,6 +209,7 @@ void waiting_clients::leave_queue(kv::databases& all, client& one) {
     }
   }
   one.keys.clear();
+  one.demands.clear();
 }
 
 void waiting_clients::put_back(kv::databases& all, const client_key& who, client& one) {
@@ -294,27 +302,37 @@ void waiting_clients::serve_touched(kv::databases& all) {
       serve_from(all, {each.database, each.key});
 }
 
+// Clients run in the order in which they blocked. One that finds nothing stands for all others with its demand.
 void waiting_clients::serve_from(kv::databases& all, const awaited_key& key) {
   const auto is_there = [&] { return all.at(key.first).find(key.second) != nullptr; };
   const auto was_there = is_there();
-  std::uint64_t last = 0;
-  // A served client leaves the queue, and the last client's departure erases the queue.
-  for (auto found = queues_.find(key); found != queues_.end(); found = queues_.find(key)) {
-    const auto next = found->second.line.upper_bound(last);
-    if (next == found->second.line.end() || (!is_there() && (was_there || found->second.group_readers == 0)))
-      return;
-    last = next->first;
-    const auto who = next->second;
+  const bool skips = has_feature(all.context().level, feature::skipped_waiters);
+  const auto found = queues_.find(key);
+  if (found == queues_.end())
+    return;
+  std::map<std::uint64_t, std::string> firsts; // The next client of each demand.
+  for (const auto& [demand, alike] : found->second.by_demand)
+    firsts.emplace(*alike.begin(), demand);
+  while (!firsts.empty() && (is_there() || (!was_there && found->second.group_readers > 0))) {
+    auto next = firsts.extract(firsts.begin());
+    const auto who = found->second.line.at(next.key());
+    const auto& alike = found->second.by_demand.at(next.mapped());
+    const auto behind = alike.upper_bound(next.key());
+    const bool is_last = behind == alike.end();
+    next.key() = is_last ? 0 : *behind;
     auto* log = all.context().keys;
     if (log != nullptr)
       log->begin(who.first.node, {who.second, all_.at(who).number, who.first.start, true});
-    serve_one(all, who, key);
+    // A served client leaves the queue. The last one erases it, but then `firsts` is empty.
+    const bool is_served = serve_one(all, who, key);
     if (log != nullptr)
       log->end();
+    if (!is_last && (is_served || !skips))
+      firsts.insert(std::move(next));
   }
 }
 
-void waiting_clients::serve_one(kv::databases& all, const client_key& who, const awaited_key& key) {
+bool waiting_clients::serve_one(kv::databases& all, const client_key& who, const awaited_key& key) {
   auto& one = all_.at(who);
   const auto read = call_of(one.call);
   std::string reply;
@@ -326,7 +344,7 @@ void waiting_clients::serve_one(kv::databases& all, const client_key& who, const
     if (all.shared().notes.is_importing() && (one.reads_group || one.wants != kv::kind::stream))
       call::refuse(kv::import_refuses_writes);
     if (!commands::serve_from(present, key.second, undo))
-      return;
+      return false;
   } catch (const refused& why) {
     reply.clear();
     present.reply.error(why.text);
@@ -350,6 +368,7 @@ void waiting_clients::serve_one(kv::databases& all, const client_key& who, const
   held_.emplace(one.due, who);
   changed_.push_back({who.first, who.second, one.number});
   note_change(who, one);
+  return true;
 }
 
 /// A pop moves its elements into the reply. The other commands copy them, so many clients can multiply one value.

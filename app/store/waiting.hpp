@@ -78,22 +78,25 @@ private:
   struct client {
     std::uint64_t number = 0; ///< The sequence number of the client's command.
     phase now = phase::answered;
-    std::uint64_t since = 0;       ///< The entry that queued the client.
-    std::string call;              ///< The command, until it is answered.
-    std::string waits_reply;       ///< The `still_waits` answer, with the timeout.
-    std::string reply;             ///< The reply, once the client is served.
-    std::string undo;              ///< The call that puts the held elements back, as `append_call` writes it.
-    std::int64_t due = 0;          ///< When the held elements go back.
-    std::vector<awaited_key> keys; ///< The keys that the client is blocked on.
-    kv::kind wants{};              ///< The type that these keys must have.
-    bool reads_group = false;      ///< XREADGROUP, which also ends when its stream or group is deleted.
-    std::uint64_t hash = 0;        ///< This client's share of `hash_`.
-    std::size_t kept_bytes = 0;    ///< Its share of `kept_bytes_`.
+    std::uint64_t since = 0;          ///< The entry that queued the client.
+    std::string call;                 ///< The command, until it is answered.
+    std::string waits_reply;          ///< The `still_waits` answer, with the timeout.
+    std::string reply;                ///< The reply, once the client is served.
+    std::string undo;                 ///< The call that puts the held elements back, as `append_call` writes it.
+    std::int64_t due = 0;             ///< When the held elements go back.
+    std::vector<awaited_key> keys;    ///< The keys that the client is blocked on.
+    std::vector<std::string> demands; ///< Its `demand_on` each of them.
+    kv::kind wants{};                 ///< The type that these keys must have.
+    bool reads_group = false;         ///< XREADGROUP, which also ends when its stream or group is deleted.
+    std::uint64_t hash = 0;           ///< This client's share of `hash_`.
+    std::size_t kept_bytes = 0;       ///< Its share of `kept_bytes_`.
   };
   using clients = std::map<client_key, client>;
   [[nodiscard]] bool read_starts(std::string_view numbers);
   struct queue {
     std::map<std::uint64_t, client_key> line; ///< By the entry that queued the client.
+    /// The keys of `line`, by `demand_on`.
+    std::map<std::string, std::set<std::uint64_t>> by_demand;
     std::size_t group_readers = 0;
   };
 
@@ -110,7 +113,8 @@ private:
   void end_overdue(kv::databases& all);
   void serve_touched(kv::databases& all);
   void serve_from(kv::databases& all, const awaited_key& key);
-  void serve_one(kv::databases& all, const client_key& who, const awaited_key& key);
+  /// Returns false if there is nothing for the client, which then goes on waiting.
+  [[nodiscard]] bool serve_one(kv::databases& all, const client_key& who, const awaited_key& key);
 
   [[nodiscard]] static std::string words_of(std::uint64_t node, const std::vector<std::uint64_t>& starts);
   [[nodiscard]] static std::string words_of(const client_key& who, const client& one);

@@ -144,6 +144,31 @@ TEST_CASE("users: a node whose replica lags asks the leader, at a login and ever
   check_says(node.ask(client, "PING"), "-NOPERM");
 }
 
+TEST_CASE("users: a change counts at once at a node that has missed earlier ones") {
+  gateway_with_users node;
+  const auto admin = node.client_comes();
+  const auto client = node.client_of_new_user("+@all ~*");
+  node.set_elsewhere("app", {"-ping"});
+  CHECK(node.ask(admin, "ACL SETUSER app -echo") == ok);
+  check_says(node.ask(client, "ECHO a"), "-NOPERM");
+  check_says(node.ask(client, "PING"), "-NOPERM");
+}
+
+TEST_CASE("users: a node that cannot fetch the changes before its own replies only when its lease has ended") {
+  gateway_with_users node;
+  const auto admin = node.client_of_new_user("+@all ~*");
+  node.set_elsewhere("other", {"on"});
+  node.says(admin, "ACL SETUSER app -echo\r\n");
+  node.turn_ends();
+  node.answers(node.answered = node.batches.rbegin()->first);
+  node.turn_ends();
+  node.refuses(node.answered = node.batches.rbegin()->first, refusal::no_leader);
+  CHECK(node.hears(admin).empty());
+  node.passed += resp::access_control::lease;
+  node.wakes();
+  CHECK(node.hears(admin) == ok);
+}
+
 TEST_CASE("users: a connection ends with its user, also if the node only sees a new one of that name") {
   gateway_with_users node;
   const auto client = node.client_of_new_user("+ping");

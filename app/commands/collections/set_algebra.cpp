@@ -1,8 +1,12 @@
 #include "app/commands/collections/set_algebra.hpp"
 
+#include "messages/features.hpp"
+
 #include <algorithm>
 #include <limits>
+#include <span>
 #include <string>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -18,6 +22,16 @@ std::vector<const set_value*> sets_of(const call& c, call::words keys) {
   for (const auto key : keys)
     sets.push_back(c.find<set_value>(key));
   return sets;
+}
+
+/// Replaces each set that came before by null: it would not change the result.
+void clear_repeats(const call& c, std::span<const set_value*> sets) {
+  if (sets.size() <= 2 || !c.has_level(feature::foreseen_work))
+    return;
+  std::unordered_set<const set_value*> seen;
+  for (auto& each : sets)
+    if (!seen.insert(each).second)
+      each = nullptr;
 }
 
 /// A set that shares nothing with that of the key.
@@ -47,6 +61,8 @@ template <class F>
 void walk_common(const call& c, std::vector<const set_value*> sets, F see) {
   if (std::find(sets.begin(), sets.end(), nullptr) != sets.end())
     return;
+  clear_repeats(c, sets);
+  std::erase(sets, nullptr);
   std::stable_sort(sets.begin(), sets.end(),
                    [](const set_value* one, const set_value* other) { return one->size() < other->size(); });
   sets.front()->walk([&](std::string_view member) {
@@ -57,7 +73,8 @@ void walk_common(const call& c, std::vector<const set_value*> sets, F see) {
 }
 
 set_value union_of(const call& c, call::words keys) {
-  const auto sets = sets_of(c, keys);
+  auto sets = sets_of(c, keys);
+  clear_repeats(c, sets);
   std::size_t largest = 0;
   for (std::size_t i = 0; i < sets.size(); ++i)
     if (sets[i] != nullptr && (sets[largest] == nullptr || sets[i]->size() > sets[largest]->size()))
@@ -79,6 +96,7 @@ set_value difference_of(const call& c, call::words keys) {
   const auto* first = sets.front();
   if (first == nullptr)
     return {};
+  clear_repeats(c, std::span{sets}.subspan(1));
   std::erase(sets, nullptr);
   // Either the members of the first are looked up in all others, or those of the others are removed from a copy of it.
   std::uint64_t members = 0;

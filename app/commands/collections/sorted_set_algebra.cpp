@@ -2,6 +2,7 @@
 
 #include "app/commands/collections/sorted_set_replies.hpp"
 #include "app/kv/hash.hpp"
+#include "messages/features.hpp"
 
 #include <algorithm>
 #include <cmath>
@@ -9,10 +10,12 @@
 #include <limits>
 #include <memory_resource>
 #include <optional>
+#include <ranges>
 #include <span>
 #include <string>
 #include <tuple>
 #include <unordered_map>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -41,12 +44,18 @@ public:
   }
 
   double weight = 1;
+  bool is_repeat = false; ///< An earlier source has the same value. See `mark_repeats`.
 
+  /// Returns the same for all sources with one value. Null if there is none.
+  [[nodiscard]] const void* identity() const { return sorted_ != nullptr ? static_cast<const void*>(sorted_) : set_; }
   [[nodiscard]] std::uint64_t size() const {
     return sorted_ != nullptr ? sorted_->size() : set_ != nullptr ? set_->size() : 0;
   }
   [[nodiscard]] std::optional<double> score(std::string_view member) const {
     call_->spend(call::element_work + (size() > 0 ? member.size() : 0));
+    return uncounted_score(member);
+  }
+  [[nodiscard]] std::optional<double> uncounted_score(std::string_view member) const {
     if (sorted_ != nullptr)
       return sorted_->score(member);
     return set_ != nullptr && set_->contains(member) ? std::optional{1.0} : std::nullopt;
@@ -58,17 +67,38 @@ public:
   /// Calls `see(entry)` with each member until it returns false.
   template <class F>
   void walk(F see) const {
-    if (sorted_ != nullptr)
-      sorted_->walk([&](const entry& each) { return call_->spend_on(each.member), see(each); });
-    else if (set_ != nullptr)
-      set_->walk([&](std::string_view member) { return call_->spend_on(member), see(entry{1, member}); });
+    uncounted_walk([&](const entry& each) { return call_->spend_on(each.member), see(each); });
+  }
+  /// Returns what a whole `walk` spends.
+  [[nodiscard]] std::uint64_t work_of_walk() const {
+    std::uint64_t work = 0;
+    uncounted_walk([&](const entry& each) { return work += call::element_work + each.member.size(), true; });
+    return work;
   }
 
 private:
+  template <class F>
+  void uncounted_walk(F see) const {
+    if (sorted_ != nullptr)
+      sorted_->walk(see);
+    else if (set_ != nullptr)
+      set_->walk([&](std::string_view member) { return see(entry{1, member}); });
+  }
+
   const call* call_;
   const sorted_set_value* sorted_ = nullptr;
   const set_value* set_ = nullptr;
 };
+
+/// Returns the number of repeats. Below `feature::foreseen_work` it finds none.
+std::uint64_t mark_repeats(const call& c, std::span<source> sources) {
+  if (sources.size() <= 2 || !c.has_level(feature::foreseen_work))
+    return 0;
+  std::unordered_set<const void*> seen;
+  for (auto& each : sources)
+    each.is_repeat = each.identity() != nullptr && !seen.insert(each.identity()).second;
+  return static_cast<std::uint64_t>(std::ranges::count_if(sources, &source::is_repeat));
+}
 
 enum class aggregate { sum, least, greatest };
 
@@ -91,6 +121,12 @@ struct request {
       return more > score ? more : score;
     const auto sum = score + more;
     return std::isnan(sum) ? 0 : sum;
+  }
+
+  /// Drops the repeats among the sources from `first` on, where their scores do not count.
+  void drop_repeats(const call& c, std::size_t first) {
+    if (mark_repeats(c, std::span{sources}.subspan(first)) > 0)
+      std::erase_if(sources, [](const source& each) { return each.is_repeat; });
   }
 
   /// Scores are joined from the smallest source to the largest: sums are rounded in that order.
@@ -168,8 +204,19 @@ std::vector<entry> entries_of(const score_map& scores) {
   return made;
 }
 
-std::vector<entry> union_of(request& asked) {
+/// Returns what the walks of all sources spend. It walks each value once.
+std::uint64_t work_of_walks(const std::vector<source>& sources) {
+  std::unordered_map<const void*, std::uint64_t> known;
+  std::uint64_t work = 0;
+  for (const auto& each : sources)
+    work += each.is_repeat ? known.at(each.identity()) : known[each.identity()] = each.work_of_walk();
+  return work;
+}
+
+std::vector<entry> union_of(const call& c, request& asked) {
   asked.sort_sources();
+  if (mark_repeats(c, asked.sources) > 0)
+    c.foresee(work_of_walks(asked.sources));
   std::pmr::monotonic_buffer_resource nodes;
   score_map scores{&nodes};
   scores.reserve(std::min<std::uint64_t>(asked.sources.back().size(), most_reserved_members));
@@ -189,9 +236,36 @@ std::vector<entry> union_of(request& asked) {
   return entries_of(scores);
 }
 
+/// Finds the common members first, without the repeats. So the work for these is known before it is done.
+std::vector<entry> intersection_with_repeats(const call& c, request& asked, std::uint64_t repeats) {
+  const auto& smallest = asked.sources.front();
+  const auto others = std::span{asked.sources}.subspan(1);
+  auto distinct = others | std::ranges::to<std::vector>();
+  std::erase_if(distinct, [](const source& each) { return each.is_repeat; });
+  std::vector<entry> made;
+  std::uint64_t work = 0;
+  smallest.walk([&](const entry& one) {
+    if (!std::ranges::all_of(distinct, [&](const source& each) { return each.score(one.member).has_value(); }))
+      return true;
+    smallest.require_entry();
+    work += call::element_work + one.member.size();
+    const auto score = weighted(one.score, smallest.weight);
+    made.push_back({std::isnan(score) ? 0 : score, asked.kept(smallest, one.member)});
+    return true;
+  });
+  c.foresee(repeats * work);
+  c.spend(repeats * work);
+  for (auto& [score, member] : made)
+    for (const auto& each : others)
+      score = asked.joined(score, weighted(each.uncounted_score(member).value_or(0), each.weight));
+  return made;
+}
+
 /// Those that all sources have; at most as many as the limit says.
-std::vector<entry> intersection_of(request& asked) {
+std::vector<entry> intersection_of(const call& c, request& asked) {
   asked.sort_sources();
+  if (const auto repeats = mark_repeats(c, asked.sources); repeats > 0)
+    return intersection_with_repeats(c, asked, repeats);
   std::vector<entry> made;
   const auto& smallest = asked.sources.front();
   smallest.walk([&](const entry& one) {
@@ -211,7 +285,8 @@ std::vector<entry> intersection_of(request& asked) {
   return made;
 }
 
-std::vector<entry> difference_of(request& asked) {
+std::vector<entry> difference_of(const call& c, request& asked) {
+  asked.drop_repeats(c, 1);
   const auto& first = asked.sources.front();
   const auto others = std::span{asked.sources}.subspan(1);
   // Either the members of the first are looked up in all others, or those of the others are removed from them.
@@ -269,37 +344,38 @@ void store_sorted_set(call& c, std::vector<entry> made) {
 
 void zunion(call& c) {
   auto asked = request_of(c, 1, "zunion", {.weights = true, .scores = true});
-  tell(c, union_of(asked), asked.with_scores);
+  tell(c, union_of(c, asked), asked.with_scores);
 }
 
 void zunionstore(call& c) {
   auto asked = request_of(c, 2, "zunionstore", {.weights = true});
-  store_sorted_set(c, union_of(asked));
+  store_sorted_set(c, union_of(c, asked));
 }
 
 void zinter(call& c) {
   auto asked = request_of(c, 1, "zinter", {.weights = true, .scores = true});
-  tell(c, intersection_of(asked), asked.with_scores);
+  tell(c, intersection_of(c, asked), asked.with_scores);
 }
 
 void zinterstore(call& c) {
   auto asked = request_of(c, 2, "zinterstore", {.weights = true});
-  store_sorted_set(c, intersection_of(asked));
+  store_sorted_set(c, intersection_of(c, asked));
 }
 
 void zintercard(call& c) {
   auto asked = request_of(c, 1, "zintercard", {.limit = true});
-  c.reply.integer(intersection_of(asked).size());
+  asked.drop_repeats(c, 0);
+  c.reply.integer(intersection_of(c, asked).size());
 }
 
 void zdiff(call& c) {
   auto asked = request_of(c, 1, "zdiff", {.scores = true});
-  tell(c, difference_of(asked), asked.with_scores);
+  tell(c, difference_of(c, asked), asked.with_scores);
 }
 
 void zdiffstore(call& c) {
   auto asked = request_of(c, 2, "zdiffstore", {});
-  store_sorted_set(c, difference_of(asked));
+  store_sorted_set(c, difference_of(c, asked));
 }
 
 } // namespace troupe::commands

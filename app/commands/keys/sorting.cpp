@@ -175,6 +175,12 @@ void sort_with(call& c, sort_options options) {
 
   if (options.gets.empty())
     options.gets.emplace_back("#");
+  std::uint64_t work = 0;
+  for (const auto pattern : options.gets)
+    work += pattern.size() * items.size();
+  for (const auto& each : items)
+    work += each.item.size() * options.gets.size();
+  c.foresee(work);
   if (!options.store) {
     c.reply.array(items.size() * options.gets.size());
     for (const auto& each : items)

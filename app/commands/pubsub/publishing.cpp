@@ -18,10 +18,19 @@ namespace {
 using kv::channel_kind;
 
 std::uint64_t subscribers_by_pattern(const call& c, std::string_view channel) {
-  return c.all.shared().channels.subscribers_by_pattern([&](const kv::pattern_list::pattern& each) {
+  const auto& channels = c.all.shared().channels;
+  const auto work_for = [&](const kv::pattern_list::pattern& each) {
     if (!each.compiled)
       each.compiled = std::make_shared<const glob>(std::string_view{each.key}.substr(1));
-    c.spend(call::element_work + each.compiled->work_for(channel.size()));
+    return call::element_work + each.compiled->work_for(channel.size());
+  };
+  if (constexpr std::size_t long_bytes = 1024; channel.size() > long_bytes) { // Otherwise matching costs little more.
+    std::uint64_t work = 0;
+    static_cast<void>(channels.subscribers_by_pattern([&](const auto& each) { return work += work_for(each), false; }));
+    c.foresee(work);
+  }
+  return channels.subscribers_by_pattern([&](const kv::pattern_list::pattern& each) {
+    c.spend(work_for(each));
     return each.compiled->matches(channel);
   });
 }

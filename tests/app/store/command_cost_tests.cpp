@@ -1,7 +1,11 @@
 // What an entry may cost, and which replicas run its reads.
+#include "app/kv/hash.hpp"
 #include "app/store/execute.hpp"
+#include "app/store/waiting_calls.hpp"
+#include "app/users/user_table.hpp"
 #include "tests/app/two_replicas.hpp"
 
+#include <ranges>
 #include <string>
 #include <vector>
 
@@ -120,6 +124,190 @@ TEST_CASE("A command that costs the product of its inputs is refused by all repl
   CHECK(two.write(somewhat_costly).starts_with(too_costly));
   two.level = 1;
   CHECK(two.write(somewhat_costly) == ":1\r\n");
+}
+
+namespace {
+
+/// Runs a write at `two.other`. Returns its reply, and the work that it has done.
+std::pair<std::string, std::uint64_t> with_work(two_replicas& two, const line& words) {
+  two.write({"del", "to"});
+  auto& all = two.other.state().all;
+  std::pair<std::string, std::uint64_t> result;
+  all.context().transaction_work = &result.second;
+  result.first = two.write(words);
+  all.context().transaction_work = nullptr;
+  return result;
+}
+
+/// Replaces one replica by a snapshot of the other.
+void reload_other(two_replicas& two) {
+  chunk_list chunks{{dump(two.replying)}};
+  two.other.load(chunks);
+  CHECK(two.other.state_hash() == two.replying.state_hash());
+}
+
+std::string new_user_entry(const std::string& name) {
+  return users::set_user_entry(name, line{"on", "~" + name + ":*", "+@read"});
+}
+
+/// Blocks a new client, and returns its id.
+commands::waiter_id block_with(two_replicas& two, const line& words) {
+  const commands::waiter_id who{{1, 7}, two.index + 1, 1};
+  auto entry = encoded(kv::opcode::wait, {});
+  commands::append_wait(entry, who, {}, std::vector<std::string_view>{words.begin(), words.end()});
+  REQUIRE(two.apply(entry).starts_with(commands::still_waits));
+  return who;
+}
+
+bool is_served(two_replicas& two, const commands::waiter_id& who) {
+  auto entry = encoded(kv::opcode::end_wait, {});
+  commands::append_end_of_wait(entry, who, commands::end_of_wait::served);
+  return two.apply(entry).starts_with('*');
+}
+
+} // namespace
+
+TEST_CASE("From level 7 on, a key that is named again and again is walked once, or the command is refused first") {
+  two_replicas two;
+  constexpr std::uint64_t one_walk = std::uint64_t{1} << 20;
+  const std::string large(one_walk, '0');
+  two.write({"sadd", "set", large});
+  two.write({"sadd", "small", "a"});
+  two.write({"zadd", "zset", "1", large});
+  two.write(with({"rpush", "list"}, {"a"}, 1000));
+  const std::pair<line, std::string_view> costly[] = {
+      {with({"sunionstore", "to"}, {"set"}, 1000), ":1"},
+      {with({"sinterstore", "to"}, {"set"}, 1000), ":1"},
+      {with({"sdiffstore", "to", "set"}, {"small"}, 1000), ":1"},
+      {with({"zdiffstore", "to", "1001", "zset"}, {"small"}, 1000), ":1"},
+      {with({"zunionstore", "to", "1000"}, {"zset"}, 1000), too_costly},
+      {with({"zinterstore", "to", "1000"}, {"zset"}, 1000), too_costly},
+      {{"sort", "list", "get", large + "*", "alpha", "store", "to"}, too_costly},
+  };
+  for (const auto& [words, expected] : costly) {
+    CAPTURE(words.front());
+    two.level = 6;
+    const auto before = with_work(two, words);
+    CHECK(before.first.starts_with(too_costly));
+    CHECK(before.second > 64 * one_walk);
+    two.level = 7;
+    const auto after = with_work(two, words);
+    CHECK(after.first.starts_with(expected));
+    CHECK(after.second < 3 * one_walk);
+  }
+}
+
+TEST_CASE("Level 7 changes no result of a command that repeats its keys") {
+  two_replicas two;
+  two.write({"sadd", "a", "1", "2", "3", "4"});
+  two.write({"sadd", "b", "3", "4", "5"});
+  two.write({"zadd", "z", "0.1", "3", "inf", "4", "0.7", "9"});
+  const line keys[] = {{"a", "a", "a"},      {"a", "b", "a", "b"}, {"a", "b", "b", "b"}, {"none", "a", "none", "a"},
+                       {"z", "a", "z", "b"}, {"b", "z", "z", "z"}, {"z", "z", "z"},      {"a", "none", "none"}};
+  for (const auto& named : keys) {
+    const auto count = std::to_string(named.size());
+    auto weights = with({"weights", "0.3", "0", "-1.1"}, {"7"}, static_cast<int>(named.size()) - 3);
+    weights.emplace_back("withscores");
+    for (const auto& words :
+         {with({"sunion"}, named, 1), with({"sinter"}, named, 1), with({"sdiff"}, named, 1),
+          with({"sintercard", count}, named, 1), with({"zintercard", count}, named, 1),
+          with(with({"zdiff", count}, named, 1), {"withscores"}, 1),
+          with(with({"zunion", count}, named, 1), weights, 1), with(with({"zinter", count}, named, 1), weights, 1)}) {
+      CAPTURE(words.front());
+      two.level = 6;
+      const auto before = two.apply(as_read(words));
+      two.level = 7;
+      CHECK(two.apply(as_read(words)) == before);
+    }
+  }
+}
+
+TEST_CASE("From level 7 on, a stream's entry runs only one idle consumer of each group") {
+  for (const feature_level level : {6, 7}) {
+    two_replicas two;
+    two.level = 6;
+    for (const auto* group : {"g", "h"})
+      two.write({"xgroup", "create", "s", group, "$", "mkstream"});
+    std::vector<commands::waiter_id> pool;
+    pool.reserve(50);
+    for (int i = 0; i < 50; ++i)
+      pool.push_back(block_with(
+          two, {"xreadgroup", "group", "g", "c" + std::to_string(i), "count", "1", "block", "0", "streams", "s", ">"}));
+    const auto too_early = block_with(two, {"xread", "block", "0", "streams", "s", "9-9"});
+    const auto of_other_group = block_with(two, {"xreadgroup", "group", "h", "c", "block", "0", "streams", "s", ">"});
+    const auto reader = block_with(two, {"xread", "block", "0", "streams", "s", "$"});
+    reload_other(two);
+    two.level = level;
+    two.time += 1'000'000;
+    two.apply(as_transaction({{"xadd", "s", "1-1", "n", "1"}, {"xadd", "s", "1-2", "n", "2"}}));
+
+    const auto consumers = two.apply(as_read({"xinfo", "consumers", "s", "g"}));
+    const std::string_view just_seen = "idle\r\n:0\r\n";
+    CHECK(std::ranges::distance(std::views::split(consumers, just_seen)) - 1 == (level == 6 ? 50 : 3));
+    for (const auto& each : {pool[0], pool[1], of_other_group, reader})
+      CHECK(is_served(two, each));
+    for (const auto& each : {pool[2], too_early})
+      CHECK_FALSE(is_served(two, each));
+    two.write({"xadd", "s", "1-3", "n", "3"});
+    CHECK(is_served(two, pool[2]));
+    two.write({"xgroup", "destroy", "s", "g"});
+    CHECK(two.other.state().waiting.group_blocking_keys() == 0);
+  }
+}
+
+TEST_CASE("From level 7 on, a change of one user copies and sends few others") {
+  two_replicas two;
+  two.level = 7;
+  for (int i = 0; i < 2000; ++i)
+    two.apply(new_user_entry("t" + std::to_string(i)));
+  reload_other(two);
+  const auto before = two.other.state().users;
+  const auto answer = two.apply(new_user_entry("new"));
+  CHECK(answer == two.dropped);
+  const auto after = two.other.state().users;
+  CHECK(before->names_not_shared_with(*after).size() < 30);
+  for (const auto& each : {answer, query(two.other, users::users_query(before->version()))}) {
+    CHECK(each.size() < before->encoded_bytes() / 50);
+    const auto read = users::read_answer(each, *before);
+    REQUIRE(read.table != nullptr);
+    CHECK(read.table->stored() == after->stored());
+    CHECK(read.table->state_hash() == after->state_hash());
+  }
+}
+
+TEST_CASE("Users keep their old hash, snapshot and answer until level 7 changes one, on all replicas alike") {
+  two_replicas two;
+  two.level = 6;
+  two.apply(new_user_entry("b"));
+  const auto answer = two.apply(new_user_entry("a"));
+  const auto version = [](char last) { return std::string(7, '\0') + last; };
+  const auto arguments = [](const line& words) {
+    std::string bytes;
+    for (const auto& each : words)
+      kv::append_argument(bytes, each);
+    return bytes;
+  };
+  const auto old = two.other.state().users;
+  const auto table = arguments({version(2), "a", version(2), old->row_of("a")->rules, "b", version(1),
+                                old->row_of("b")->rules, "default", version(0), old->row_of("default")->rules});
+  CHECK(answer == "?users" + arguments({"+OK\r\n", table}));
+  CHECK(old->stored() == table);
+  CHECK(old->state_hash() == kv::key_hash(table));
+
+  two.level = 7;
+  for (const auto& entry : {users::delete_users_entry(std::vector<std::string_view>{"none"}), new_user_entry("c"),
+                            users::delete_users_entry(std::vector<std::string_view>{"a"}), users::end_logins_entry("b"),
+                            users::users_query(3)}) {
+    reload_other(two);
+    const auto reply = two.apply(entry);
+    CHECK(reply == two.dropped);
+    CHECK(dump(two.replying) == dump(two.other));
+  }
+  // A node that has missed changes learns of the deletion, also from a replica that has loaded a snapshot.
+  for (auto* replica : {&two.replying, &two.other})
+    CHECK(users::read_answer(query(*replica, users::users_query(2)), *old).table->stored()
+          == replica->state().users->stored());
+  CHECK_FALSE(users::user_table::decode(two.other.state().users->encoded())->uses_patches()); // As in a backup.
 }
 
 TEST_CASE("A command may cost as much as the data that it names") {

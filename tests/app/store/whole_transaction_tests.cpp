@@ -85,8 +85,8 @@ TEST_CASE("I49: a transaction that passes a limit of work or of a value has no e
   two.write({"sadd", "set", large});
   two.write({"setrange", "string", std::to_string(kv::max_answer_bytes - 2), "x"});
   two.check_aborted(std::vector<line>(130, {"lrem", "list", "0", "missing"}), "4 GiB; split it");
-  two.check_aborted({with({"sunionstore", "to"}, {"set"}, 200)}, "name each key once");
-  two.check_aborted({with({"sintercard", "200"}, {"set"}, 200)}, "name each key once");
+  two.check_aborted({with({"zunionstore", "to", "200"}, {"set"}, 200)}, "name each key once");
+  two.check_aborted({with({"zinter", "200"}, {"set"}, 200)}, "name each key once");
   two.check_aborted({with({"bitfield", large}, {"incrby", "u8", "0", "1"}, 200)}, "split the command");
   two.check_aborted({{"append", "string", "a"}, {"append", "string", "b"}}, "several keys");
   two.check_aborted({{"setrange", "new", "50331647", "ab"}}, "several keys");
