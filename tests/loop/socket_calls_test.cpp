@@ -1,13 +1,10 @@
 // Batches of receives and sends, with a kernel that allows io_uring and with one that forbids it.
 #include "actors/loop/socket_calls.hpp"
+#include "tests/loop/forbidden_calls.hpp"
 
 #include <doctest/doctest.h>
 
-#include <linux/filter.h>
-#include <linux/seccomp.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <array>
@@ -18,18 +15,6 @@
 using namespace troupe;
 
 namespace {
-
-/// The kernel refuses this system call to the calling thread from now on, as it does in many containers.
-bool forbid_call(unsigned number) {
-  std::array<sock_filter, 4> rules{{
-      BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(seccomp_data, nr)),
-      BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, number, 0, 1),
-      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM),
-      BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
-  }};
-  const sock_fprog filter{rules.size(), rules.data()};
-  return ::prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 && ::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) == 0;
-}
 
 /// One batch meets a sound socket, one that fills up, and one whose other end is gone.
 void check_each_outcome(socket_calls& calls) {

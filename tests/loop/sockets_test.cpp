@@ -1,9 +1,11 @@
 #include "actors/loop/sockets.hpp"
+#include "tests/loop/forbidden_calls.hpp"
 #include "tests/support/resource_limit.hpp"
 
 #include <doctest/doctest.h>
 
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -41,11 +43,30 @@ struct listener final : stream_owner {
   std::function<void(stream&)> on_bytes;
 };
 
+/// Returns both ends of a connection over loopback. Reads of the second one block.
+std::array<int, 2> tcp_pair() {
+  const int listening = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  sockaddr_in name{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
+  auto* address = reinterpret_cast<sockaddr*>(&name);
+  socklen_t size = sizeof name;
+  REQUIRE(::bind(listening, address, size) == 0);
+  REQUIRE(::getsockname(listening, address, &size) == 0);
+  REQUIRE(::listen(listening, 1) == 0);
+  const int dialing = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  REQUIRE(::connect(dialing, address, size) == 0);
+  const int accepted = ::accept4(listening, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
+  ::close(listening);
+  return {accepted, dialing};
+}
+
 /// A stream, and its other end in the hands of the test.
 struct pair_of_ends {
-  explicit pair_of_ends(sockets& on, stream_owner& owner) {
+  explicit pair_of_ends(sockets& on, stream_owner& owner, int family = AF_UNIX) {
     std::array<int, 2> ends{};
-    REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) == 0);
+    if (family == AF_UNIX)
+      REQUIRE(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends.data()) == 0);
+    else
+      ends = tcp_pair();
     ours = &on.add(ends[0], owner);
     other = ends[1];
   }
@@ -200,6 +221,39 @@ TEST_CASE("Its end is heard behind its last bytes, and a stream that was closed 
   CHECK(two.ours->is_closed());
   turn(all); // From here on the streams are gone.
   CHECK(other.heard == "x");
+}
+
+TEST_CASE("A send that fails on a healthy socket ends the stream behind its input, and leaves no hole in its output") {
+  for (const int family : {AF_UNIX, AF_INET})
+    for (const unsigned error : {ENOBUFS, ENOMEM, EPERM}) {
+      INFO("family ", family, ", error ", error);
+      sockets all{io_interface::epoll};
+      listener owner;
+      pair_of_ends ends{all, owner, family};
+      const auto send = [&](char byte) {
+        ends.ours->output().push_back(byte);
+        ends.ours->flush();
+        all.send_flushed();
+      };
+      send('a');
+      ends.say("last");
+      pollfd input{ends.ours->descriptor(), POLLIN, 0};
+      REQUIRE(::poll(&input, 1, 30'000) == 1);
+      bool is_forbidden = false;
+      std::thread{[&] {
+        is_forbidden = forbid_call(SYS_sendto, error);
+        send('b');
+      }}.join();
+      if (!is_forbidden) {
+        MESSAGE("skipped: this test needs seccomp");
+        return;
+      }
+      send('c');
+      for (int i = 0; i < 3; ++i)
+        turn(all);
+      REQUIRE(owner.heard == "last|!");
+      CHECK(ends.take() == "a");
+    }
 }
 
 TEST_CASE("wait ends when it is woken, before or meanwhile, and at its time") {

@@ -17,6 +17,11 @@ iovec piece(std::string_view bytes) {
   return {const_cast<char*>(bytes.data()), bytes.size()}; // The system only reads it.
 }
 
+/// Some failures, such as ENOBUFS, leave the socket healthy. After this, `receive` reports its end.
+void end_after_failed_send(int socket) {
+  ::shutdown(socket, SHUT_RDWR);
+}
+
 } // namespace
 
 connection::connection(connection&& other) noexcept
@@ -63,12 +68,14 @@ bool connection::send_plain(outgoing& from) {
     message.msg_iovlen = pieces.size();
     const auto sent = second.empty() ? ::send(socket_, first.data(), first.size(), MSG_NOSIGNAL)
                                      : ::sendmsg(socket_, &message, MSG_NOSIGNAL);
-    if (sent >= 0)
+    if (sent >= 0) {
       from.take_off(static_cast<std::size_t>(sent));
-    else if (errno == EAGAIN)
+    } else if (errno == EAGAIN) {
       takes_more = false;
-    else if (errno != EINTR)
+    } else if (errno != EINTR) {
       from.clear();
+      end_after_failed_send(socket_);
+    }
   }
   return takes_more;
 }
@@ -84,8 +91,12 @@ bool connection::send_encrypted(outgoing& from) {
     if (records_.empty())
       return true;
     const auto sent = ::send(socket_, records_.data(), records_.size(), MSG_NOSIGNAL);
-    if (sent < 0 && errno != EINTR)
-      return errno != EAGAIN;
+    if (sent < 0 && errno == EAGAIN)
+      return false;
+    if (sent < 0 && errno != EINTR) {
+      end_after_failed_send(socket_);
+      return true;
+    }
     records_.erase(records_.begin(), records_.begin() + std::max<ssize_t>(sent, 0));
   }
 }
