@@ -42,6 +42,57 @@ TEST_CASE("no space: whichever calls fail, the log goes on and keeps what it has
   }
 }
 
+// ZFS copies on write, and stores no zeros. So overwriting needs space, and deleting spare or reserve frees none.
+TEST_CASE("no space: where every write needs some, as on ZFS, entries, votes and starts wait, and nothing is lost") {
+  using operation = simulated_disk::operation;
+  for (std::uint64_t seed = 1; seed <= 150; ++seed) {
+    CAPTURE(seed);
+    simulated_disk disk{seed};
+    history writes{seed, operations::groups, 500};
+    ledger acknowledged;
+    log_storage log{disk, "d/log", small_segments()};
+    const auto fill_after = [](simulated_disk& which, std::uint64_t changes) {
+      which.on_call([full_from = which.changes() + changes](const simulated_disk::call& each) {
+        const bool needs_space = each.what == operation::write || each.what == operation::sync;
+        return needs_space && each.change > full_from ? std::optional{ENOSPC} : std::nullopt;
+      });
+    };
+    fill_after(disk, seed);
+    for (int step = 0; !acknowledged.is_waiting(); ++step) {
+      REQUIRE(step < 500);
+      run_chores(log);
+      auto next = writes.next();
+      try {
+        acknowledged.submit(log, next);
+      } catch (const out_of_space&) { // The snapshot that these writes rely on gets its space first.
+        disk.on_call({});
+        acknowledged.submit(log, next);
+        fill_after(disk, 0);
+      }
+    }
+    run_chores(log);
+    REQUIRE(acknowledged.is_waiting());
+    CHECK(log.is_full());
+
+    const auto copy = disk.clone();
+    seed % 2 == 0 ? copy->crash() : copy->end_processes();
+    fill_after(*copy, 0);
+    CHECK_FALSE(if_room([&] { const log_storage refused{*copy, "d/log", small_segments()}; }));
+    copy->on_call({});
+    log_storage restarted{*copy, "d/log", small_segments()};
+    REQUIRE(acknowledged.objection(restarted) == "");
+
+    disk.on_call({});
+    run_chores(log);
+    CHECK_FALSE(acknowledged.is_waiting());
+    CHECK_FALSE(log.is_full());
+    const auto later = disk.clone();
+    later->crash_losing_all();
+    log_storage again{*later, "d/log", small_segments()};
+    REQUIRE(acknowledged.objection(again) == "");
+  }
+}
+
 TEST_CASE("no space: the log goes on and leaves nothing behind, even if files that exist cannot be opened") {
   for (std::uint64_t seed = 1; seed <= 20; ++seed) {
     CAPTURE(seed);
