@@ -11,7 +11,10 @@ function(strip_installed component directory target)
   if(TROUPE_INSTALL_DEBUG_INFORMATION OR NOT CMAKE_STRIP)
     return()
   endif()
-  set(file "\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${directory}/$<TARGET_FILE_NAME:${target}>")
+  if(NOT IS_ABSOLUTE "${directory}")
+    set(directory "\${CMAKE_INSTALL_PREFIX}/${directory}")
+  endif()
+  set(file "\$ENV{DESTDIR}${directory}/$<TARGET_FILE_NAME:${target}>")
   # With its time kept, the next installation finds it up to date.
   install(CODE "execute_process(COMMAND \"${CMAKE_STRIP}\" --strip-unneeded --preserve-dates \"${file}\"
                                 COMMAND_ERROR_IS_FATAL ANY)" COMPONENT ${component})
@@ -43,6 +46,25 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/include/troupe/detail DESTINATION ${head
         FILES_MATCHING PATTERN "*.hpp")
 install(FILES ${stage_headers} DESTINATION ${headers} COMPONENT stage)
 
+# The archives need the ABI that they were compiled with: spdlog's changes with its minor version, fmt's with its major.
+if(spdlog_VERSION MATCHES "^([0-9]+)\\.([0-9]+)")
+  math(EXPR next "${CMAKE_MATCH_2} + 1")
+  set(spdlog_from ${CMAKE_MATCH_0})
+  set(spdlog_below ${CMAKE_MATCH_1}.${next})
+endif()
+if(fmt_VERSION MATCHES "^([0-9]+)\\.[0-9]+")
+  math(EXPR fmt_below "${CMAKE_MATCH_1} + 1")
+  set(fmt_from ${CMAKE_MATCH_0})
+endif()
+set(abi_dependencies)
+set(abi_modules)
+foreach(name spdlog fmt)
+  if(${name}_from) # A project that takes Troupe in may bring its own, without a version.
+    string(APPEND abi_dependencies "find_dependency(${name} ${${name}_from}...<${${name}_below})\n")
+    string(APPEND abi_modules ", ${name} >= ${${name}_from}, ${name} < ${${name}_below}")
+  endif()
+endforeach()
+
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/troupe-config.cmake.in
                               ${PROJECT_BINARY_DIR}/package/troupe-config.cmake INSTALL_DESTINATION ${package_dir})
 # Programs written for the last release still build: tests/released checks that.
@@ -56,6 +78,8 @@ install(FILES ${PROJECT_BINARY_DIR}/package/troupe-config.cmake
 
 # Found from where the file lies, so that an installed tree can be moved.
 file(RELATIVE_PATH to_prefix ${CMAKE_INSTALL_FULL_LIBDIR}/pkgconfig ${CMAKE_INSTALL_PREFIX})
+cmake_path(APPEND pc_libdir "\${prefix}" "${CMAKE_INSTALL_LIBDIR}") # An absolute folder replaces the prefix.
+cmake_path(APPEND pc_includedir "\${prefix}" "${CMAKE_INSTALL_INCLUDEDIR}")
 if(CAF_SERIES STREQUAL 1.1) # The system's own folders may have CAF 0.17.
   find_library(caf_core caf_core HINTS ${CAF_INCLUDE_DIR}/.. PATH_SUFFIXES ${CMAKE_INSTALL_LIBDIR} lib NO_CACHE)
   cmake_path(GET caf_core PARENT_PATH caf_folder)

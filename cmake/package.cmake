@@ -94,7 +94,9 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_DESCRIPTION "Raft as actors: development files
 Replicates a state machine of your own, and tries it on a virtual clock with
 everything going wrong.")
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-    "libcaf-dev (>= 0.17), libcaf-dev (<< 0.18), libspdlog-dev, libfmt-dev, libisal-dev, liburing-dev, libssl-dev")
+# install.cmake finds the versions of one ABI. Debian's spdlog has the epoch 1.
+string(JOIN ", " CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS "libcaf-dev (>= 0.17)" "libcaf-dev (<< 0.18)"
+       "libspdlog-dev (>= 1:${spdlog_from})" "libspdlog-dev (<< 1:${spdlog_below})"
+       "libfmt-dev (>= ${fmt_from})" "libfmt-dev (<< ${fmt_below})" libisal-dev liburing-dev "libssl-dev (>= 3)")
 
 include(CPack)

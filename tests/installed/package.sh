@@ -24,6 +24,22 @@ program=$(ls "$scratch"/packages/troupe_*.deb) development=$(ls "$scratch"/packa
 [[ $(dpkg-deb --field "$program" Depends) == *libcaf-core0.17* ]] || fail "the program's libraries are not among what it depends on"
 [[ $(dpkg-deb --field "$program" Depends) == *procps* ]] || fail "nothing provides the /bin/kill of ExecReload"
 [ "$(dpkg-deb --field "$program" Recommends)" = redis-tools ] || fail "users get no redis-cli"
+# The archives fit this machine's spdlog and fmt, and neither an older nor a later ABI.
+accepts() { # PACKAGE VERSION
+  local relation bound
+  while read -r _ relation bound; do
+    dpkg --compare-versions "$2" "$relation" "$bound" || return 1
+  done < <(dpkg-deb --field "$development" Depends | tr , '\n' | tr -d '()' | grep "^ *$1 ")
+}
+for name in libspdlog-dev libfmt-dev; do
+  accepts $name "$(dpkg-query --show --showformat='${Version}' $name)" || fail "libtroupe-dev refuses this $name"
+done
+IFS=. read -r _ spdlog_minor _ < <(pkg-config --modversion spdlog)
+IFS=. read -r fmt_major _ < <(pkg-config --modversion fmt)
+for step in -1 1; do
+  ! accepts libspdlog-dev "1:1.$((spdlog_minor + step)).0" || fail "libtroupe-dev accepts another ABI of spdlog"
+  ! accepts libfmt-dev "$((fmt_major + step)).0.0" || fail "libtroupe-dev accepts another ABI of fmt"
+done
 said=$(lintian --allow-root --fail-on error "$program" "$development" 2>&1) || fail "lintian: $said"
 [[ $said != *maintainer-script-calls-systemctl* ]] || fail "a script bypasses deb-systemd-invoke: $said"
 
