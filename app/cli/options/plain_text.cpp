@@ -1,6 +1,9 @@
 #include "app/cli/options/plain_text.hpp"
 
+#include <iconv.h>
+
 #include <cerrno>
+#include <cstdint>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
@@ -17,47 +20,19 @@ constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
 constexpr std::string_view little_endian_mark = "\xff\xfe";
 constexpr std::string_view big_endian_mark = "\xfe\xff";
 
-void append_utf8(std::string& to, char32_t c) {
-  const auto tail = [&](int shift) { to += static_cast<char>(0x80 | (c >> shift & 0x3f)); };
-  if (c < 0x80) {
-    to += static_cast<char>(c);
-  } else if (c < 0x800) {
-    to += static_cast<char>(0xc0 | c >> 6);
-    tail(0);
-  } else if (c < 0x10000) {
-    to += static_cast<char>(0xe0 | c >> 12);
-    tail(6);
-    tail(0);
-  } else {
-    to += static_cast<char>(0xf0 | c >> 18);
-    tail(12);
-    tail(6);
-    tail(0);
-  }
-}
-
-/// The text behind the mark; nothing if it is cut short or no UTF-16.
-std::optional<std::string> from_utf16(std::string_view bytes, bool is_little_endian) {
-  const auto unit = [&](std::size_t at) -> char32_t {
-    const auto first = static_cast<unsigned char>(bytes[at]);
-    const auto second = static_cast<unsigned char>(bytes[at + 1]);
-    return is_little_endian ? second << 8 | first : first << 8 | second;
-  };
-  if (bytes.size() % 2 != 0)
+/// Returns the text behind the mark, or nothing if it is cut short or no UTF-16.
+std::optional<std::string> from_utf16(std::string bytes) {
+  const auto converter = ::iconv_open("UTF-8", "UTF-16");
+  if (reinterpret_cast<std::intptr_t>(converter) == -1)
     return std::nullopt;
-  std::string text;
-  for (std::size_t at = 0; at < bytes.size(); at += 2) {
-    auto c = unit(at);
-    if (c >= 0xd800 && c < 0xe000) { // One half of a pair: the high one comes first.
-      const auto low = at + 2 < bytes.size() ? unit(at + 2) : 0;
-      if (c >= 0xdc00 || low < 0xdc00 || low >= 0xe000)
-        return std::nullopt;
-      c = 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00);
-      at += 2;
-    }
-    append_utf8(text, c);
-  }
-  return text;
+  std::string text(2 * bytes.size(), '\0');
+  auto* from = bytes.data();
+  auto* to = text.data();
+  auto left = bytes.size();
+  auto room = text.size();
+  ::iconv(converter, &from, &left, &to, &room);
+  ::iconv_close(converter);
+  return left == 0 ? std::optional{text.substr(0, text.size() - room)} : std::nullopt;
 }
 
 void end_lines_alike(std::string& text) {
@@ -95,9 +70,8 @@ file_contents as_plain_text(file_contents bytes) {
   if (bytes.wrong)
     return bytes;
   auto& text = bytes.text;
-  const bool is_little_endian = text.starts_with(little_endian_mark);
-  if (is_little_endian || text.starts_with(big_endian_mark)) {
-    auto read = from_utf16(std::string_view{text}.substr(little_endian_mark.size()), is_little_endian);
+  if (text.starts_with(little_endian_mark) || text.starts_with(big_endian_mark)) {
+    auto read = from_utf16(text);
     if (!read)
       return {"", "begins as UTF-16 does and does not go on so; save it as UTF-8"};
     text = std::move(*read);
