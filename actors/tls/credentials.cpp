@@ -39,15 +39,21 @@ bool is_signed_by_one_of(X509_CRL& list, const std::vector<owned<X509>>& signers
   return is_signed;
 }
 
-/// Returns the intermediate certificate among `candidates` that has signed `certificate` and is valid now, or null.
+/// Returns the intermediate certificate among `candidates` that has signed `certificate` and has not expired, or null.
+/// One that is not valid yet is the second choice: the clock may be late at boot.
 X509* intermediate_above(X509& certificate, const std::vector<owned<X509>>& candidates) {
-  const auto found = std::ranges::find_if(candidates, [&](const auto& each) {
-    return X509_self_signed(each.get(), 0) == 0 && X509_check_issued(each.get(), &certificate) == X509_V_OK
-        && X509_cmp_timeframe(nullptr, X509_get0_notBefore(each.get()), X509_get0_notAfter(each.get())) == 0
-        && X509_verify(&certificate, X509_get0_pubkey(each.get())) == 1;
-  });
+  X509* found = nullptr;
+  for (const auto& each : candidates) {
+    const int now_is = X509_cmp_timeframe(nullptr, X509_get0_notBefore(each.get()), X509_get0_notAfter(each.get()));
+    if (now_is > 0 || X509_self_signed(each.get(), 0) != 0 || X509_check_issued(each.get(), &certificate) != X509_V_OK
+        || X509_verify(&certificate, X509_get0_pubkey(each.get())) != 1)
+      continue;
+    found = each.get();
+    if (now_is == 0)
+      break;
+  }
   ERR_clear_error();
-  return found == candidates.end() ? nullptr : found->get();
+  return found;
 }
 
 } // namespace
@@ -154,9 +160,12 @@ void credentials::require_valid_for(const std::string& uri) const {
     const int fault = X509_STORE_CTX_get_error(parts_->verify(purpose).get());
     if (fault == X509_V_OK)
       continue;
-    const bool is_about_time = fault == X509_V_ERR_CERT_HAS_EXPIRED || fault == X509_V_ERR_CERT_NOT_YET_VALID;
-    throw tls_error{path + " would be refused by other nodes: " + X509_verify_cert_error_string(fault) + "; "
-                    + (is_about_time ? "check the clock, or make a new one with troupe cert node and a new --name"
+    const auto words = path + " would be refused by other nodes: " + X509_verify_cert_error_string(fault) + "; ";
+    if (fault == X509_V_ERR_CERT_NOT_YET_VALID)
+      throw not_valid_yet{words + "check the clocks of this machine and of the one that made it"};
+    throw tls_error{words
+                    + (fault == X509_V_ERR_CERT_HAS_EXPIRED
+                           ? "check the clock, or make a new one with troupe cert node and a new --name"
                            : fault == X509_V_ERR_INVALID_PURPOSE
                            ? "it must allow both serverAuth and clientAuth"
                            : "the CA that signed it must be in " + parts_->ca_path)};

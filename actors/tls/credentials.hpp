@@ -19,6 +19,11 @@ struct pem_file {
   std::string text = {};
 };
 
+/// The certificate, or one that it rests on, becomes valid later. Unlike other errors, this one passes with time.
+struct not_valid_yet : tls_error {
+  using tls_error::tls_error;
+};
+
 /// Both throw `tls_error`, the second also if others can read the file. An empty path gives an empty result.
 [[nodiscard]] pem_file read_pem_file(const std::string& path);
 [[nodiscard]] pem_file read_key_file(const std::string& path);

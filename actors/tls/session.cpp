@@ -43,8 +43,10 @@ bool is_record_type(char first) {
 } // namespace
 
 /// A link's first frame begins with its length, little-endian and below 65,536: its third byte is 0.
-bool begins_as_tls(std::string_view bytes) {
-  return bytes.size() >= deciding_bytes && is_record_type(bytes[0]) && bytes[1] == 3 && bytes[2] != 0;
+/// So a hello of 789 or 790 bytes begins like a record of the version 3.0. No node sends such a record.
+bool begins_as_tls(std::string_view bytes, bool is_between_nodes) {
+  return bytes.size() >= deciding_bytes && is_record_type(bytes[0]) && bytes[1] == 3
+      && (bytes[2] != 0 || !is_between_nodes);
 }
 
 /// OpenSSL reads from the caller's bytes and writes to the caller's buffer, so nothing is copied in between.
@@ -179,7 +181,7 @@ void session::receive(std::string_view bytes, std::string& plain, std::vector<ch
 
 void session::decide(std::string& plain) {
   const auto bytes = std::exchange(first_bytes_, {});
-  if (begins_as_tls(bytes)) {
+  if (begins_as_tls(bytes, rule_.is_between_nodes)) {
     phase_ = phase::handshake;
     if (!rule_.is_dialing)
       begin();

@@ -14,7 +14,8 @@ struct ssl_st;
 namespace troupe::tls {
 
 /// Whether the first three bytes of a connection are those of TLS. No frame of a link and no Redis command begins so.
-[[nodiscard]] bool begins_as_tls(std::string_view bytes);
+/// A record of the version 3.0 counts, except between nodes.
+[[nodiscard]] bool begins_as_tls(std::string_view bytes, bool is_between_nodes);
 
 /// Turns bytes from the network into plain ones and back. Each call appends to `wire` what is to be sent. Bytes may be
 /// cut anywhere.

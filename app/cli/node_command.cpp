@@ -305,9 +305,8 @@ resp::gateway_options gateway_options_of(const node_settings& settings, std::uin
       {"unixsocketperm", fmt::format("{:o}", settings.unix_socket.empty() ? 0 : settings.unix_socket_mode)},
       {"dir", settings.data_directory}};
   std::random_device dice;
-  constexpr std::string_view digits = "0123456789abcdef";
-  for (auto i = 0; i < 40; ++i)
-    options.run_id += digits[dice() % digits.size()];
+  for (auto i = 0; i < 5; ++i)
+    options.run_id += fmt::format("{:08x}", dice());
   return options;
 }
 
@@ -472,6 +471,8 @@ exit_code run_node(node_settings settings, const configuration_reader& read_agai
   } catch (const join_error& fault) {
     code = fault.code;
     words = fault.words;
+  } catch (const tls::not_valid_yet& fault) {
+    words = fault.what(); // The clock may be late at boot. So a supervisor is to try again.
   } catch (const tls_error& fault) {
     code = exit_code::usage;
     words = fault.what();

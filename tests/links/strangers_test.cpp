@@ -65,6 +65,25 @@ TEST_CASE("I-1: garbage at the door is closed upon, costs no memory, and disturb
   door.check_serves();
 }
 
+TEST_CASE("a plain hello of 789 or 790 bytes links, though it begins like a TLS record of the version 3.0") {
+  for (const auto mode : {tls_mode::off, tls_mode::allow})
+    for (const std::size_t length : {789, 790}) {
+      auto options = options_of(1);
+      options.tls = mode;
+      options.credentials = std::make_shared<const tls::credentials>(tls_files{});
+      open_door door{options};
+      auto padded = introduce(node_two, peer_id{1});
+      padded.ticket.assign(length - encode(padded).size(), 'x');
+      REQUIRE(encode(padded).size() == length);
+      auto end = door.dial();
+      end.say(link_frame::hello, encode(padded));
+      const auto reply = end.hear();
+      REQUIRE((reply && reply->first == link_frame::hello_ack));
+      end.say(encode(heartbeat(2, 1, 42)));
+      CHECK(await<append_entries>(door.one.local).number == 42);
+    }
+}
+
 TEST_CASE("nothing but an introduction is heard before an introduction") {
   open_door door;
   auto end = door.dial();

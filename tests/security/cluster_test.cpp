@@ -2,6 +2,7 @@
 #include "tests/process/token_load.hpp"
 #include "tests/security/certificates.hpp"
 #include "tests/security/checks.hpp"
+#include "tests/support/free_ports.hpp"
 
 #include <arpa/inet.h>
 #include <sys/socket.h>
@@ -188,6 +189,30 @@ TEST_CASE("large values and pipelines pass TLS, and redis-cli, redis-py and TLS 
   const auto old_tls = "echo QUIT | openssl s_client -quiet -tls1_2 -CAfile " + ca + " -connect ";
   CHECK(output_of(old_tls + to_string(two.node(1).client)).ends_with("+OK\r\n"));
   check_says(output_of(old_tls + to_string(two.node(1).peer)), "alert protocol version");
+}
+
+TEST_CASE("the ports for clients and for HTTP take a hello of the record version 3.0 for TLS") {
+  secured_cluster one{1};
+  auto hello = tls_end{one.of_clients, tls::to_host("127.0.0.1")}.take();
+  hello.at(2) = 0;
+  const auto reply_at = [&](std::uint16_t port) {
+    const sockaddr_in address{AF_INET, htons(port), {htonl(INADDR_LOOPBACK)}, {}};
+    const int socket = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const timeval patience{30, 0};
+    ::setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    REQUIRE(::connect(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0);
+    REQUIRE(::write(socket, hello.data(), hello.size()) == std::ssize(hello));
+    std::string reply(100, '\0');
+    reply.resize(static_cast<std::size_t>(std::max<ssize_t>(0, ::read(socket, reply.data(), reply.size()))));
+    ::close(socket);
+    return reply;
+  };
+  const auto http = free_port();
+  one.run_with_tls(1, {"--http", "127.0.0.1:" + std::to_string(http)});
+  for (const auto port : {one.node(1).client.port, http})
+    CHECK(reply_at(port).starts_with("\x16\x03\x03"));
+  one.run(1, {});
+  check_says(reply_at(one.node(1).client.port), "the client tries TLS, which is off");
 }
 
 TEST_CASE("TLS clients that have not logged in neither use up max-memory nor raise it") {

@@ -1,3 +1,4 @@
+#include "actors/tls/pem.hpp"
 #include "tests/options/world.hpp"
 #include "tests/process/program.hpp"
 #include "tests/security/certificates.hpp"
@@ -49,6 +50,79 @@ TEST_CASE("troupe cert makes and revokes what openssl verifies strictly, and ove
   for (const auto& wrong :
        std::vector<word_list>{{}, {"node"}, {"client"}, {"init", "--id", "1"}, {"client", "--name", "../x"}})
     CHECK(run(wrong).end.code == 2);
+}
+
+TEST_CASE("each revocation list names its signer's key and has a higher number, also after a list without those") {
+  const scratch_directory in;
+  const test_authority ca;
+  const auto first = ca.node(1);
+  const auto check_list = [&](const tls::pem_file& file, long number) {
+    const auto list = std::move(tls::revocation_lists_in(file).front());
+    CHECK(X509_CRL_get_ext_count(list.get()) == 2);
+    int is_critical = -1;
+    const tls::owned<ASN1_INTEGER> found{
+        static_cast<ASN1_INTEGER*>(X509_CRL_get_ext_d2i(list.get(), NID_crl_number, &is_critical, nullptr))};
+    CHECK(ASN1_INTEGER_get(found.get()) == number);
+    CHECK(is_critical == 0);
+    const std::unique_ptr<AUTHORITY_KEYID, decltype(&AUTHORITY_KEYID_free)> key{
+        static_cast<AUTHORITY_KEYID*>(X509_CRL_get_ext_d2i(list.get(), NID_authority_key_identifier, nullptr, nullptr)),
+        AUTHORITY_KEYID_free};
+    REQUIRE((key && key->keyid != nullptr));
+    const auto signer = std::move(tls::certificates_in(ca.pair.certificate).front());
+    CHECK(ASN1_OCTET_STRING_cmp(key->keyid, X509_get0_subject_key_id(signer.get())) == 0);
+  };
+  const auto next_after = [&](const tls::pem_file& earlier) {
+    return cert::revoke(ca.pair, earlier, ca.node(2).certificate, std::time(nullptr));
+  };
+  check_list(ca.revoking({}), 1);
+  check_list(next_after(next_after(ca.revoking(first))), 3);
+
+  // Release 0.8 wrote no extensions.
+  const auto old = std::move(tls::revocation_lists_in(ca.revoking(first)).front());
+  while (auto* each = X509_CRL_delete_ext(old.get(), 0))
+    X509_EXTENSION_free(each);
+  REQUIRE(X509_CRL_sign(old.get(), tls::key_in(ca.pair.key).get(), nullptr) > 0);
+  REQUIRE(PEM_write_bio_X509_CRL(tls::owned<BIO>{BIO_new_file((in / "old").c_str(), "w")}.get(), old.get()) == 1);
+  const auto earlier = tls::read_pem_file(in / "old");
+  check_list(next_after(earlier), 1);
+  for (const auto& list : {earlier, next_after(earlier)})
+    CHECK(ca.trusted_by({}, list)->is_revoked(*tls::certificates_in(first.certificate).front()));
+}
+
+TEST_CASE("a certificate or a CA that is not valid yet ends a node with code 1, after which systemd tries again") {
+  const scratch_directory in;
+  const cert::validity later{std::time(nullptr) + day_seconds, std::time(nullptr) + 100 * day_seconds};
+  const auto run_with = [&](const test_authority& ca, const cert::validity& valid) {
+    return run_to_end(
+        flags_of(ca.write(in / "x", ca.node(1, valid)),
+                 {"node", "--id", "1", "--peers", "1=127.0.0.1:1", "--client", "127.0.0.1:0", "--data", in / "data"}));
+  };
+  for (const auto& run : {run_with({}, later), run_with({cert::new_authority("troupe", later)}, valid_for())}) {
+    CHECK(run.end.code == 1);
+    check_says(run.err, "is not yet valid; check the clock");
+  }
+  CHECK(run_with({}, valid_for(-60)).end.code == 2);
+}
+
+TEST_CASE("an intermediate CA that is not valid yet is sent, unless a valid one stands beside it") {
+  const scratch_directory in;
+  const std::string make = "openssl req -x509 -nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256 ";
+  REQUIRE(shell_succeeds(in,
+                         make + "-subj /CN=root -keyout root.key -out root.crt && " + make
+                             + "-subj /CN=middle -keyout middle.key -out valid -CA root.crt -CAkey root.key && " + make
+                             + "-subj /CN=node -keyout node.key -out node.crt -CA valid -CAkey middle.key"));
+  const auto later = std::move(tls::certificates_in(tls::read_pem_file(in / "valid")).front());
+  X509_gmtime_adj(X509_getm_notBefore(later.get()), day_seconds);
+  REQUIRE(X509_sign(later.get(), tls::key_in(tls::read_pem_file(in / "root.key")).get(), nullptr) > 0);
+  REQUIRE(PEM_write_bio_X509(tls::owned<BIO>{BIO_new_file((in / "later").c_str(), "w")}.get(), later.get()) == 1);
+  for (const std::string middles : {"later", "later valid", "valid later"}) {
+    REQUIRE(shell_succeeds(in, "cat root.crt " + middles + " >trusted"));
+    const tls::credentials mine{tls_files{in / "node.crt", in / "node.key", in / "trusted"}};
+    STACK_OF(X509)* sent = nullptr;
+    SSL_CTX_get0_chain_certs(mine.context(), &sent);
+    REQUIRE(sk_X509_num(sent) == 1);
+    CHECK((X509_cmp(sk_X509_value(sent, 0), later.get()) == 0) == (middles == "later"));
+  }
 }
 
 TEST_CASE("TLS files that cannot work are refused with the file and the remedy") {

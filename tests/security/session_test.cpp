@@ -159,6 +159,18 @@ TEST_CASE("TLS: no first frame of a plain link is taken for TLS, whatever its le
   }
 }
 
+TEST_CASE("TLS: a client's hello may have the record version 3.0") {
+  const test_authority ca;
+  for (const std::size_t piece : {1, 1000}) {
+    tls_end client{ca.trusted_by({}), tls::to_host("127.0.0.1")};
+    tls_end server{ca.trusted_by(ca.node(1)), tls::from_client("troupe", false)};
+    client.wire.at(2) = 0;
+    exchange_all(client, server, piece);
+    CHECK(server.session.can_send());
+    CHECK(client.session.can_send());
+  }
+}
+
 TEST_CASE("TLS: the warning begins 14 days before the certificate expires, or its CA") {
   const auto valid = valid_for(20 * day_seconds);
   const test_authority ca;

@@ -77,6 +77,23 @@ key_pair make(const std::string& file_name, const std::string& common_name, cons
           {file_name + ".key", pem_text(write_key)}};
 }
 
+/// Adds what RFC 5280, 5.2, demands of a list: its signer's key identifier, and a number above that of the list before.
+void identify(X509_CRL& list, const signer& issuer) {
+  if (X509_CRL_get_ext_by_NID(&list, NID_authority_key_identifier, -1) < 0) {
+    X509V3_CTX context{};
+    X509V3_set_ctx(&context, issuer.certificate.get(), nullptr, nullptr, &list, 0);
+    const owned<X509_EXTENSION> key{
+        X509V3_EXT_conf_nid(nullptr, &context, NID_authority_key_identifier, "keyid,issuer")};
+    must(key && X509_CRL_add_ext(&list, key.get(), -1) == 1);
+  }
+  const owned<ASN1_INTEGER> last{
+      static_cast<ASN1_INTEGER*>(X509_CRL_get_ext_d2i(&list, NID_crl_number, nullptr, nullptr))};
+  const owned<BIGNUM> number{last ? ASN1_INTEGER_to_BN(last.get(), nullptr) : BN_new()};
+  must(number && BN_add_word(number.get(), 1) == 1);
+  const owned<ASN1_INTEGER> next{BN_to_ASN1_INTEGER(number.get(), nullptr)};
+  must(next && X509_CRL_add1_ext_i2d(&list, NID_crl_number, next.get(), 0, X509V3_ADD_REPLACE) == 1);
+}
+
 } // namespace
 
 key_pair new_authority(const std::string& cluster, const validity& valid) {
@@ -136,6 +153,7 @@ tls::pem_file revoke(const key_pair& authority, const tls::pem_file& earlier, co
       must(X509_REVOKED_set_revocationDate(entry, time.get()) == 1);
     }
   }
+  identify(*list, issuer);
   must(X509_CRL_sort(list.get()) == 1 && X509_CRL_sign(list.get(), issuer.key.get(), nullptr) > 0);
   return {"ca.crl", pem_text([&](BIO* to) { return PEM_write_bio_X509_CRL(to, list.get()); })};
 }
