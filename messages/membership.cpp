@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <format>
 
 namespace troupe {
 
@@ -153,7 +154,7 @@ std::optional<join_ticket> parse_ticket(std::string_view text) {
 std::string to_hex(std::string_view bytes) {
   std::string digits;
   for (const unsigned char each : bytes)
-    (digits += hex_digits[each >> 4]) += hex_digits[each & 15];
+    digits += std::format("{:02x}", each);
   return digits;
 }
 

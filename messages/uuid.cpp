@@ -1,5 +1,7 @@
 #include "troupe/uuid.hpp"
 
+#include <format>
+
 namespace troupe {
 
 namespace {
@@ -18,8 +20,7 @@ std::string to_string(const uuid& id) {
   for (std::size_t i = 0; i < id.bytes.size(); ++i) {
     if (dash_before(i))
       text += '-';
-    text += digits[id.bytes[i] >> 4];
-    text += digits[id.bytes[i] & 15];
+    text += std::format("{:02x}", id.bytes[i]);
   }
   return text;
 }

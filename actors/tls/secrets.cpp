@@ -1,5 +1,6 @@
 #include "actors/tls/secrets.hpp"
 
+#include "messages/membership.hpp"
 #include "troupe/assert.hpp"
 
 #include <openssl/crypto.h>
@@ -15,11 +16,7 @@ namespace troupe::tls {
 namespace {
 
 std::string in_hexadecimal(std::span<const unsigned char> bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  for (const auto each : bytes)
-    (text += digits[each >> 4]) += digits[each & 15];
-  return text;
+  return to_hex({reinterpret_cast<const char*>(bytes.data()), bytes.size()});
 }
 
 } // namespace

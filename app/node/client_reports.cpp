@@ -2,6 +2,8 @@
 
 #include "app/protocol/integer.hpp"
 
+#include <fmt/compile.h>
+
 #include <algorithm>
 
 namespace troupe::resp {
@@ -21,7 +23,6 @@ bool is_secret_setting(std::string_view name) {
 void append_quoted(std::string& out, std::string_view text) {
   constexpr std::string_view escaped = "\\\"\n\r\t\a\b";
   constexpr std::string_view letters = "\\\"nrtab";
-  constexpr std::string_view digits = "0123456789abcdef";
   out += '"';
   for (const auto each : text) {
     const auto byte = static_cast<unsigned char>(each);
@@ -30,7 +31,7 @@ void append_quoted(std::string& out, std::string_view text) {
     else if (byte >= 0x20 && byte < 0x7f)
       out += each;
     else
-      (out.append("\\x") += digits[byte >> 4]) += digits[byte & 15];
+      out += fmt::format(FMT_COMPILE("\\x{:02x}"), byte);
   }
   out += '"';
 }

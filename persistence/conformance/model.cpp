@@ -1,5 +1,7 @@
 #include "persistence/conformance/model.hpp"
 
+#include "messages/membership.hpp"
+
 #include <algorithm>
 
 namespace troupe::conformance {
@@ -40,13 +42,7 @@ std::string difference(const std::map<log_index, snapshot_image>& expected,
 }
 
 std::string hexadecimal(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  for (const auto each : bytes.substr(0, 16)) {
-    text += digits[static_cast<unsigned char>(each) >> 4];
-    text += digits[static_cast<unsigned char>(each) & 15];
-  }
-  return bytes.size() > 16 ? text + ".." : text;
+  return to_hex(bytes.substr(0, 16)) + (bytes.size() > 16 ? ".." : "");
 }
 
 } // namespace

@@ -1,7 +1,9 @@
 #include "stage/report/reading.hpp"
 
+#include "actors/support/characters.hpp"
+
 #include <algorithm>
-#include <array>
+#include <format>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -233,37 +235,11 @@ void reader::find_heartbeats() {
   }
 }
 
-/// The length of the valid UTF-8 character that `text` begins with, and the character; 0 if there is none.
-std::pair<std::size_t, char32_t> first_character(std::string_view text) {
-  const auto lead = static_cast<unsigned char>(text[0]);
-  if (lead < 0x80)
-    return {1, lead};
-  const std::size_t length = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-  if (lead < 0xc2 || lead > 0xf4 || text.size() < length)
-    return {0, 0};
-  char32_t character = lead & (0xff >> (length + 1));
-  for (std::size_t i = 1; i < length; ++i) {
-    const auto next = static_cast<unsigned char>(text[i]);
-    if ((next & 0xc0) != 0x80)
-      return {0, 0};
-    character = character << 6 | (next & 0x3f);
-  }
-  constexpr std::array<char32_t, 5> least{0, 0, 0x80, 0x800, 0x10000};
-  if (character < least[length] || character > 0x10ffff || (character >= 0xd800 && character <= 0xdfff))
-    return {0, 0};
-  return {length, character};
-}
-
 bool is_fit(char32_t c) {
   const auto within = [c](char32_t first, char32_t last) { return c >= first && c <= last; };
   return !within(0, 0x1f) && !within(0x7f, 0x9f) && c != 0xad && c != 0x61c && !within(0x200b, 0x200f)
       && !within(0x2028, 0x202e) && !within(0x2060, 0x206f) && c != 0xfeff && !within(0xfff9, 0xfffb) && c != 0xfffe
       && c != 0xffff;
-}
-
-void append_hex(std::string& to, std::uint32_t number, int digits) {
-  for (int shift = 4 * (digits - 1); shift >= 0; shift -= 4)
-    to += "0123456789abcdef"[number >> shift & 0xf];
 }
 
 } // namespace
@@ -276,18 +252,14 @@ std::string printable(std::string_view words) {
   std::string out;
   out.reserve(words.size());
   while (!words.empty()) {
-    const auto [length, character] = first_character(words);
-    if (length == 0 || (length == 1 && !is_fit(character))) {
-      out += "\\x";
-      append_hex(out, static_cast<unsigned char>(words[0]), 2);
-    } else if (!is_fit(character)) {
-      out += "\\u{";
-      append_hex(out, character, 4);
-      out += '}';
-    } else {
-      out += words.substr(0, length);
-    }
-    words.remove_prefix(std::max<std::size_t>(1, length));
+    const auto [bytes, code] = first_character(words);
+    words.remove_prefix(bytes.size());
+    if (code && is_fit(*code))
+      out += bytes;
+    else if (code && bytes.size() > 1)
+      out += std::format("\\u{{{:04x}}}", std::uint32_t{*code});
+    else
+      out += escape_controls(bytes);
   }
   return out;
 }

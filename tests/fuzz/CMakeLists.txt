@@ -8,7 +8,7 @@ file(GLOB_RECURSE server CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/app/*.cpp)
 list(FILTER server EXCLUDE REGEX "^${PROJECT_SOURCE_DIR}/app/(cli/|workloads/|http/|server/|health/health_actor)")
 file(GLOB_RECURSE shards CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/shards/*.cpp)
 list(FILTER shards EXCLUDE REGEX "(shard_actor|replica_keeper).cpp$")
-file(GLOB tls CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/tls/*.cpp)
+file(GLOB tls CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/tls/*.cpp ${PROJECT_SOURCE_DIR}/actors/support/*.cpp)
 add_library(troupe_looked_at STATIC ${looked_at} ${server} ${shards} ${tls} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/hello.cpp ${PROJECT_SOURCE_DIR}/actors/port/request_batcher.cpp
             ${PROJECT_SOURCE_DIR}/actors/members/change.cpp

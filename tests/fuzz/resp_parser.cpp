@@ -4,6 +4,8 @@
 #include "app/protocol/parser.hpp"
 #include "tests/fuzz/input.hpp"
 
+#include <fmt/format.h>
+
 using namespace troupe;
 
 namespace {
@@ -90,14 +92,13 @@ std::string written(const command& words) {
 
 /// A word as redis-cli quotes it.
 std::string quoted(std::string_view word) {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string out = "\"";
   for (const char c : word) {
     const auto byte = static_cast<unsigned char>(c);
     if (c == '"' || c == '\\')
       out += {'\\', c};
     else if (byte < 0x20 || byte >= 0x7f)
-      out += {'\\', 'x', digits[byte >> 4], digits[byte & 15]};
+      out += fmt::format("\\x{:02x}", byte);
     else
       out += c;
   }

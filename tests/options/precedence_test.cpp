@@ -135,9 +135,10 @@ TEST_CASE("--print-config needs nothing to be set, and says what would be requir
 
 TEST_CASE("A path with quotes and control characters survives --print-config") {
   made_up_world world;
-  auto odd = std::string{"/a \"b\" \\ \t\x01 ü"};
+  auto odd = std::string{"/a \"b\" \\ \t\x01\xc2\x9b ü"};
   auto printed = std::get<early_end>(world.run({"node", "--data", odd, "--print-config"}));
   world.files["again.toml"] = printed.text;
+  CHECK(printed.text.contains("\\u0009\\u0001\\u009b ü"));
   auto read = collect_file(verb::node, "again.toml", world.view());
   CHECK(read.wrong.empty());
   CHECK(read.values["data"] == odd);

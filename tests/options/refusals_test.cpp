@@ -6,6 +6,7 @@
 #include "app/cli/options/shown.hpp"
 
 #include <doctest/doctest.h>
+#include <fmt/format.h>
 
 #include <algorithm>
 
@@ -140,8 +141,7 @@ std::string toml_string(const std::string& text) {
     if (c == '"' || c == '\\')
       (out += '\\') += c;
     else if (byte < 0x20)
-      out += byte < 16 ? std::string{"\\u000"} + "0123456789abcdef"[byte]
-                       : std::string{"\\u001"} + "0123456789abcdef"[byte - 16];
+      out += fmt::format("\\u{:04x}", byte);
     else
       out += c;
   }

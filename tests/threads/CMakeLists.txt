@@ -27,7 +27,7 @@ if(CAF_SERIES STREQUAL 1.1) # The jobs of this test have the interface of 0.17.
 endif()
 find_package(URING REQUIRED)
 find_package(OpenSSL REQUIRED)
-file(GLOB tls CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/tls/*.cpp)
+file(GLOB tls CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/tls/*.cpp ${PROJECT_SOURCE_DIR}/actors/support/*.cpp)
 set(loop event_loop.cpp held_handles.cpp outbox.cpp socket_calls.cpp sockets.cpp sockets_tls.cpp)
 list(TRANSFORM loop PREPEND ${PROJECT_SOURCE_DIR}/actors/loop/)
 add_executable(handover_tests ${tests}/support/main.cpp handover_test.cpp ${loop} ${tls})

@@ -1,6 +1,9 @@
 #include "app/cli/options/help.hpp"
 
+#include "actors/support/characters.hpp"
 #include "app/cli/options/units.hpp"
+
+#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -522,16 +525,14 @@ std::string_view about_verb(verb which) {
 
 // A TOML basic string.
 std::string toml_string(std::string_view text) {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string result = "\"";
-  for (char c : text) {
-    auto byte = static_cast<unsigned char>(c);
-    if (c == '"' || c == '\\')
-      (result += '\\') += c;
-    else if (byte < 0x20 || byte == 0x7f)
-      ((result += "\\u00") += digits[byte >> 4]) += digits[byte & 15];
+  while (!text.empty()) {
+    const auto next = first_character(text);
+    text.remove_prefix(next.bytes.size());
+    if (next.is_control())
+      result += fmt::format("\\u{:04x}", std::uint32_t{next.code.value_or(0)});
     else
-      result += c;
+      result.append(next.code == U'"' || next.code == U'\\' ? "\\" : "") += next.bytes;
   }
   return result + '"';
 }

@@ -1,6 +1,6 @@
 #include "app/cli/recover/findings.hpp"
 
-#include "app/cli/options/shown.hpp"
+#include "actors/support/characters.hpp"
 #include "persistence/errors.hpp"
 
 #include <algorithm>
@@ -43,14 +43,6 @@ std::string without_advice(std::string reason) {
   return reason;
 }
 
-/// Without control characters. Nothing is cut: a path is what the user looks for.
-std::string whole_in_plain(std::string_view text) {
-  std::string plain;
-  for (const char& each : text)
-    plain += in_plain({&each, 1});
-  return plain;
-}
-
 class speaker {
 public:
   speaker(const std::vector<examined_directory>& all, const judgement& result) : all_{all}, result_{result} {}
@@ -70,7 +62,7 @@ public:
   }
 
 private:
-  void say(const std::string& sentence) { said_.push_back(whole_in_plain(sentence)); }
+  void say(const std::string& sentence) { said_.push_back(escape_controls(sentence)); }
 
   [[nodiscard]] const std::string& name(place at) const { return all_[at].copy.directory; }
 

@@ -8,6 +8,8 @@
 #include "app/kv/stream.hpp"
 #include "app/protocol/integer.hpp"
 
+#include <fmt/format.h>
+
 #include <array>
 
 namespace troupe::commands {
@@ -77,12 +79,9 @@ std::string reply_text(call& c, std::span<const std::string_view> arguments) {
 std::string digits_of(std::uint64_t hash) {
   constexpr std::size_t length = 40;
   auto digits = std::string{};
-  for (std::uint64_t part = 0; digits.size() < length; ++part) {
-    const auto next = hash == 0 ? 0 : kv::entry_hash(part, hash, 0);
-    for (int shift = 60; shift >= 0 && digits.size() < length; shift -= 4)
-      digits += "0123456789abcdef"[next >> shift & 15];
-  }
-  return digits;
+  for (std::uint64_t part = 0; digits.size() < length; ++part)
+    digits += fmt::format("{:016x}", hash == 0 ? 0 : kv::entry_hash(part, hash, 0));
+  return digits.substr(0, length);
 }
 
 void debug_object(call& c) {

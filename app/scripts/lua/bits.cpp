@@ -1,6 +1,8 @@
 // `bit`: operations on 32 bits, with the results of Lua BitOp.
 #include "app/scripts/lua/context.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <bit>
 #include <cstdlib>
@@ -46,11 +48,8 @@ int shift_bits(lua_State* lua) {
 int bits_as_hex(lua_State* lua) {
   const auto bits = bits_at(lua, 1);
   const auto width = lua_isnone(lua, 2) ? 8 : std::clamp(static_cast<std::int32_t>(bits_at(lua, 2)), -8, 8);
-  const std::string_view digits = width < 0 ? "0123456789ABCDEF" : "0123456789abcdef";
-  std::string text;
-  for (auto place = std::abs(width); place-- > 0;)
-    text += digits[bits >> 4 * place & 15];
-  push_text(lua, text);
+  const auto all = width < 0 ? fmt::format("{:08X}", bits) : fmt::format("{:08x}", bits);
+  push_text(lua, std::string_view{all}.substr(static_cast<std::size_t>(8 - std::abs(width))));
   return 1;
 }
 

@@ -1,6 +1,8 @@
 // `cjson`: JSON (RFC 8259) with the settings and errors of Lua CJSON 2.1.0.
 #include "app/scripts/lua/context.hpp"
 
+#include <fmt/compile.h>
+
 #include <algorithm>
 #include <charconv>
 #include <cmath>
@@ -72,10 +74,9 @@ private:
         out += each;
         continue;
       }
-      constexpr std::string_view digits = "0123456789abcdef";
       const auto known = escaped_bytes.find(each);
       known != escaped_bytes.npos ? out.append({'\\', escape_letters[known]})
-                                  : out.append({'\\', 'u', '0', '0', digits[byte >> 4], digits[byte & 15]});
+                                  : out.append(fmt::format(FMT_COMPILE("\\u{:04x}"), byte));
       context_.spend(out.size());
     }
     out += '"';

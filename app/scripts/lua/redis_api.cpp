@@ -5,6 +5,8 @@
 #include "app/scripts/lua/context.hpp"
 #include "messages/features.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <openssl/sha.h>
 
 #include <algorithm>
@@ -269,11 +271,7 @@ void set_common_fields(lua_State* lua) {
 std::string digest_of(std::string_view bytes) {
   unsigned char sum[SHA_DIGEST_LENGTH] = {};
   SHA1(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), sum);
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string text;
-  for (const auto each : sum)
-    text.append({digits[each >> 4], digits[each & 15]});
-  return text;
+  return fmt::format("{:02x}", fmt::join(sum, ""));
 }
 
 bool is_function_name(std::string_view name) {
