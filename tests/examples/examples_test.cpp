@@ -55,7 +55,7 @@ struct three_processes {
   std::array<std::optional<example_process>, 3> nodes;
 };
 
-/// Three of `raft_peer`: in network namespaces where that is permitted, and otherwise on loopback.
+/// Three of `program`: in network namespaces where that is permitted, and otherwise on loopback.
 struct raft_peers : three_processes {
   /// The newest index of each kind of log line, since the peer's start.
   struct progress {
@@ -75,8 +75,8 @@ struct raft_peers : three_processes {
   void start_peer(std::size_t i) {
     seen.at(i) = {};
     if (!network)
-      return start(i, {programs + "raft_peer"});
-    std::vector<std::string> command{"RAFT_INSECURE=1", programs + "raft_peer", std::to_string(i + 1), directory(i)};
+      return start(i, {programs + program});
+    std::vector<std::string> command{"RAFT_INSECURE=1", programs + program, std::to_string(i + 1), directory(i)};
     for (std::size_t host = 1; host <= 3; ++host)
       command.push_back(testing::host_network::address_of(host) + ":7301");
     const testing::inside there{network->at(i + 1)};
@@ -111,6 +111,11 @@ struct raft_peers : three_processes {
     });
   }
 
+  [[nodiscard]] bool have_all_applied(unsigned long index) {
+    return logs_show([&] { return std::ranges::min(seen, {}, &progress::applied).applied >= index; });
+  }
+
+  std::string program = "raft_peer";
   std::optional<testing::host_network> network;
   std::array<progress, 3> seen;
   std::map<unsigned long, unsigned long> sums;
@@ -244,9 +249,6 @@ TEST_CASE_FIXTURE(lock_cluster, "Remote clients keep their locks while the leade
 TEST_CASE_FIXTURE(raft_peers, "Three Raft peers lose their leader, and it returns after its entries were compacted") {
   for (std::size_t i = 0; i < 3; ++i)
     start_peer(i);
-  const auto have_all_applied = [&](unsigned long index) {
-    return logs_show([&] { return std::ranges::min(seen, {}, &progress::applied).applied >= index; });
-  };
   REQUIRE(have_all_applied(3));
   const std::size_t leader = std::ranges::max_element(seen, {}, &progress::started) - seen.begin();
   nodes.at(leader).reset();
@@ -264,6 +266,40 @@ TEST_CASE_FIXTURE(raft_peers, "Three Raft peers lose their leader, and it return
     start_peer((leader + i) % 3);
   REQUIRE(logs_show([&] { return seen.at(leader).installed >= missed; }));
   CHECK(have_all_applied(seen.at(leader).installed + 1));
+}
+
+TEST_CASE_FIXTURE(raft_peers, "Peers over the middleman lose their leader, which reconnects and catches up") {
+  program = "over_middleman";
+  for (std::size_t i = 0; i < 3; ++i)
+    start_peer(i);
+  REQUIRE(have_all_applied(3));
+  // In the second round, the peer that has returned is part of each majority.
+  for (int round = 0; round < 2; ++round) {
+    const std::size_t leader = std::ranges::max_element(seen, {}, &progress::started) - seen.begin();
+    nodes.at(leader).reset();
+    const auto missed = seen.at(leader).started + 4;
+    const auto applied = [&](std::size_t offset) { return seen.at((leader + offset) % 3).applied; };
+    REQUIRE(logs_show([&] { return std::min(applied(1), applied(2)) >= missed; }));
+    start_peer(leader);
+    REQUIRE(have_all_applied(applied(1) + 1));
+  }
+}
+
+TEST_CASE_FIXTURE(three_processes,
+                  "A peer over the middleman stays on 127.0.0.1, and names what keeps it from starting") {
+  const auto port = ':' + std::to_string(ports[0]);
+  const auto run = [&](const std::string& id, const std::string& address) {
+    return example_process{{"-u", "RAFT_INSECURE", programs + "over_middleman", id, root + '/' + address, address}};
+  };
+  const auto prints = [](const example_process& peer, const std::string& words) {
+    return comes_true([&] { return peer.read_line(0ms).value_or("").contains(words); });
+  };
+  CHECK(prints(run("1", "127.0.0.2" + port), "set RAFT_INSECURE=1"));
+  CHECK(prints(run("1", "127.0.0.1:70000"), "write HOST:PORT"));
+  CHECK(prints(run("2", "127.0.0.1" + port), "usage:"));
+  const auto first = run("1", "127.0.0.1" + port);
+  REQUIRE(prints(first, "applied index="));
+  CHECK(prints(run("1", "127.0.0.1:0" + port.substr(1)), "cannot listen")); // The same port, and another directory.
 }
 
 TEST_CASE_FIXTURE(three_processes, "The key/value service loses and doubles no append over a kill and a lost disk") {
