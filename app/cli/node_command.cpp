@@ -383,6 +383,7 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   mark.store();
   auto for_clients = gateway_options_of(settings, max_clients);
   for_clients.credentials = options.credentials;
+  for_clients.http_address = web ? to_string(web->bound()) : "";
   for_clients.links = node.acceptor();
   for_clients.shards = node.shards();
   for_clients.home = {settings.id.value(), options.peer.seed};

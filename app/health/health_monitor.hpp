@@ -35,6 +35,7 @@ public:
   /// Makes the next report ask for those of all others.
   void want_reports() { own_.wants_reports = true; }
   void note_disk_space(std::optional<std::uint64_t> free_bytes) { own_.disk_free_bytes = free_bytes; }
+  void note_http_address(std::string address) { own_.http_address = std::move(address); }
   void note_memory(const memory_report& report) { own_.memory = report; }
   void note(const service_state& service);
 

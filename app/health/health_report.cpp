@@ -201,6 +201,7 @@ std::string encode(const health_report& report) {
   report_writer write{wire_writer{bytes}};
   visit_report(write, report);
   write(report.login);
+  write(report.http_address);
   return bytes;
 }
 
@@ -208,10 +209,12 @@ std::optional<health_report> decode_health_report(std::string_view bytes) {
   health_report report;
   report_reader read{wire_reader{bytes}};
   visit_report(read, report);
-  if (read.in.complete())
+  if (read.in.complete()) {
     report.login.state = login_state::unreported;
-  else
+  } else {
     read(report.login);
+    read(report.http_address);
+  }
   return read.in.sound() ? std::optional{std::move(report)} : std::nullopt;
 }
 

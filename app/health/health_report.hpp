@@ -90,6 +90,7 @@ struct health_report {
   std::vector<peer_id> rolled_back;  ///< In any group that it leads.
   // Release 0.8 ends here.
   login_report login;
+  std::string http_address; ///< HOST:PORT as it is bound. Empty without HTTP.
 
   /// Replaces all that the peer knows. The rest stays.
   void update(const peer_state& peer);

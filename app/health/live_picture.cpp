@@ -89,8 +89,11 @@ void make_live_picture(nlohmann::ordered_json& json, const node_status& status) 
     if (one.role == "leader" && term_of(one) < newest)
       row["role"] = "deposed";
     row["terms"] = nlohmann::ordered_json::array();
+    row["http_address"] = nullptr;
     if (!one.report)
       continue;
+    if (!one.report->http_address.empty())
+      row["http_address"] = one.report->http_address;
     auto log = *one.report;
     if (one.role == "leader")
       catch_up(log, members);

@@ -21,6 +21,7 @@ class LiveView {
     this.dots = [];
     this.name = 'The node';
     this.repliedAt = null;
+    this.others = new Map(); // The other members by id, each with the last HTTP address that it has reported.
   }
 
   static spanInWords(microseconds) {
@@ -65,10 +66,34 @@ class LiveView {
     return JSON.parse(text);
   }
 
+  /// Returns the `url` of a member's page, with the scheme of this one, or null. `onlyAt` is set if only that host can open it.
+  /// A member that listens on all interfaces is reached at the host of its links.
+  static pageOf({address, http_address: bound}) {
+    const [page, link] = [bound, address].map(each => each && URL.parse(`${location.protocol}//${each}`));
+    if (!page) return null;
+    const isLoopback = ({hostname}) => /^(localhost|127\.[\d.]+|\[::1\])$/.test(hostname), isElsewhere = link && !isLoopback(link);
+    if (['0.0.0.0', '[::]'].includes(page.hostname)) page.hostname = isElsewhere ? link.hostname : location.hostname;
+    else if (isElsewhere && isLoopback(page)) return {url: page.origin, onlyAt: link.hostname};
+    return {url: page.origin};
+  }
+
+  /// Returns links to the other members' pages, or what to do without any.
+  waysOn() {
+    const ways = [...this.others].flatMap(([id, member]) => {
+      const page = LiveView.pageOf(member);
+      if (!page) return [];
+      return [', ', page.onlyAt ? `node ${id} at ${page.url}, only on ${page.onlyAt} itself`
+                                : Object.assign(element('a', '', `node ${id} at ${page.url}`), {href: page.url})];
+    });
+    if (ways.length) return ['Try another node\'s page: ', ...ways.slice(1)];
+    return this.others.size || !this.repliedAt ? ['No other node\'s page is known. Run troupe status with another node\'s address.'] : [];
+  }
+
   showSilence(cause) {
     const age = this.repliedAt && ` Below is its last reply, from ${this.repliedAt.toLocaleTimeString()}.`;
     refresh($('silent'), [element('b', '', this.name + ' does not reply with its status.'),
-                          element('span', '', `${cause}${age ?? ''} This page keeps trying. Another node's page may show more.`)]);
+                          element('span', '', `${cause}${age ?? ''} This page keeps trying.`),
+                          element('span', 'pages', ...this.waysOn())]);
     $('silent').hidden = false;
     document.body.classList.add('stale');
     document.title = 'No reply \u00b7 Troupe';
@@ -81,6 +106,8 @@ class LiveView {
     while (this.samples.length > 2 && this.samples[1].time <= now.time - LiveView.RATE_MS) this.samples.shift();
     this.name = 'Node ' + status.id;
     this.repliedAt = new Date();
+    this.others = new Map(status.cluster.filter(row => row.id !== status.id)
+        .map(row => [row.id, row.term === null && this.others.get(row.id) || row]));
     $('silent').hidden = true;
     document.body.classList.remove('stale');
     const count = status.problems.length;

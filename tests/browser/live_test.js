@@ -62,6 +62,37 @@ test('The page names a stopped follower, a lost quorum, and its own node\'s sile
   await isWell(page);
 });
 
+test('The page of a node that dies links to the others', async t => {
+  const cluster = await Cluster.start(t), page = await openPage(t, cluster.url(1), {reducedMotion: 'reduce'});
+  const links = () => page.locator('#silent a').evaluateAll(all => all.map(link => link.href));
+  await isWell(page);
+  const status = await page.evaluate(async () => (await fetch('status')).json());
+  await cluster.nodes[3].kill();
+  await showsNode(page, 3, /unreachable/);
+  await cluster.nodes[1].kill();
+  await shows(page, '#silent', /Node 1 does not reply/);
+  assert.deepEqual(await links(), [cluster.url(2), cluster.url(3)]);
+  await checkSizes(page, 'dead');
+  await page.getByRole('link', {name: 'node 2'}).click();
+  await shows(page, '#subtitle', /as node 2 sees it/);
+
+  // Other hosts' addresses are put into a real reply. No link is followed.
+  const dieAfter = async (second, third) => {
+    Object.assign(status.cluster[1], second);
+    Object.assign(status.cluster[2], third);
+    await page.route('**/status', route => route.fulfill({json: status}));
+    await shows(page, '#subtitle', /as node 1 sees it/);
+    await page.locator('#silent').waitFor({state: 'hidden'});
+    await page.route('**/status', route => route.abort());
+    await shows(page, '#silent', /does not reply/);
+  };
+  await dieAfter({address: 'two.example:7100', http_address: '0.0.0.0:7200'}, {address: 'three.example:7100', http_address: '127.0.0.1:7200'});
+  assert.deepEqual(await links(), ['http://two.example:7200/']);
+  await shows(page, '#silent', /node 3 at http:\/\/127.0.0.1:7200, only on three.example/);
+  await dieAfter({http_address: null}, {http_address: HOSTILE});
+  await shows(page, '#silent', /No other node's page is known. Run troupe status/);
+});
+
 test('A frozen leader is never drawn beside its successor, and the election can be read afterwards', async t => {
   const cluster = await Cluster.start(t), page = await openPage(t, cluster.url(2), {reducedMotion: 'reduce'});
   await showsNode(page, 1, /leader/);

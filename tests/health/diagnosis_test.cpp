@@ -236,6 +236,8 @@ TEST_CASE("A report survives the wire without its control characters, and a cut 
   CHECK(resp::decode_health_report(bytes.substr(0, end_of_0_8)).value().login.state == resp::login_state::unreported);
   for (std::size_t size = 0; size < bytes.size(); ++size)
     CHECK(resp::decode_health_report(bytes.substr(0, size)).has_value() == (size == end_of_0_8));
+  report.http_address = "[::1]:7201";
+  CHECK(resp::decode_health_report(encode(report)).value().http_address == report.http_address);
 }
 
 TEST_CASE("A wait ends when all have applied what any log held, by reports from after its start") {
