@@ -26,6 +26,7 @@ class Play {
       e.preventDefault();
       $('bug').click();
     });
+    $('kept').addEventListener('change', ({target: {value}}) => this.open(() => this.run.ask('back ' + value)));
     $('split').addEventListener('click', () => this.split());
     $('mend').addEventListener('click', () => this.act('heal network'));
     $('by-hand').addEventListener('click', () => this.open(() => this.run.ask('rewind 0 0')));
@@ -53,7 +54,7 @@ class Play {
     document.body.ariaBusy = ++this.waiting > 0;
     this.queue = this.queue.then(work).then(() => this.run.ending, failure => {
       this.pause();
-      if (this.index > this.end) this.moveTo(this.end);
+      if (this.index > this.end || (this.end >= 0 && this.drawnRun !== this.run.run)) this.moveTo(this.end);
       return failure.message;
     }).then(trouble => {
       $('silent').hidden = !trouble;
@@ -64,21 +65,19 @@ class Play {
     return this.queue;
   }
 
-  /// `load` replaces the run. The page then goes to a note, counted from 1.
+  /// `load` replaces the run. The page then goes to a note, counted from 1, or to the end of the student's own run.
   open(load, note = 1) {
     this.pause();
     this.enqueue(async () => {
-      this.hasAddress = false;
       await load();
-      this.ownFrom = Infinity; // The first frame that the student has caused.
       this.inside = this.lesson.inside;
-      this.moveTo(this.run.notes[note - 1] ?? this.run.notes[0] ?? 0);
+      this.moveTo(this.run.isOwn ? this.end : this.run.notes[note - 1] ?? this.run.notes[0] ?? 0);
     });
   }
 
   async loadLesson(number, wantsBug) {
     await this.run.open(number, wantsBug && Boolean(this.run.lessons[number].bug));
-    this.hasAddress = true;
+    this.addressedRun = this.run.run;
   }
 
   /// An address is #LESSON, then /bug or nothing, then /NOTE or nothing. Without one, a server shows its present run.
@@ -96,17 +95,15 @@ class Play {
 
   /// A run that the student has changed has no address, so loading the page again keeps it.
   showAddress() {
-    const {hasBug, notes} = this.run, note = countBefore(notes, index => index <= this.index);
-    const hash = this.hasAddress ? '#' + [encodeURIComponent(this.lesson.name), hasBug && 'bug', note].filter(Boolean).join('/') : '';
+    const {hasBug, isOwn, notes, run} = this.run, note = countBefore(notes, index => index <= this.index);
+    const hash = run === this.addressedRun && !isOwn ? '#' + [encodeURIComponent(this.lesson.name), hasBug && 'bug', note].filter(Boolean).join('/') : '';
     if (hash !== location.hash) history.replaceState(null, '', location.href.split('#')[0] + hash);
   }
 
-  /// An action in the past drops what came later.
+  /// An action in the past drops what came later. The program keeps that if it has the student's own actions.
   act(line) {
     this.enqueue(async () => {
       if (!this.isAtEnd) await this.run.ask(`rewind ${this.run.frames[this.index].lines} ${this.time}`);
-      this.ownFrom = Math.min(this.ownFrom, this.end + 1);
-      this.hasAddress = false;
       await this.run.ask('act ' + line).finally(() => this.moveTo(this.end));
     });
   }
@@ -216,6 +213,7 @@ class Play {
     InsideView.show(nodes.find(node => node.id === this.inside), run.frames, this.index);
     StoryView.show(this, world);
     this.showAddress();
+    this.drawnRun = run.run;
     $('lesson-tools').hidden = run.isRecording;
     $('split').disabled = nodes.length < 2;
     $('mend').disabled = !world.cuts.length;

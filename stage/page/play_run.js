@@ -5,11 +5,15 @@ class PlayRun {
   /// `onLoading` gets a share from 0 to 1 while a scenario is being replayed, and then null.
   /// `exported` has the lessons and runs of a page without a server. Otherwise it is null.
   constructor(token, exported, onLoading) {
-    Object.assign(this, {token, exported, onLoading, run: 0, frames: [], lessons: exported?.lessons});
+    Object.assign(this, {token, exported, onLoading, run: 0, frames: [], kept: [], lessons: exported?.lessons});
   }
 
   static timeInWords(nanoseconds) {
     return (nanoseconds / 1e6).toFixed(1) + ' ms';
+  }
+
+  static actionInWords(line) {
+    return line.replace(/message \d+/, 'a message');
   }
 
   /// Sends a request, and returns the reply once the run is loaded. Throws if it is refused.
@@ -23,7 +27,8 @@ class PlayRun {
 
   /// Loads a lesson by its number. It is a recording unless the program can run it.
   async open(lesson, hasBug) {
-    if (!this.exported && (!hasBug || this.lessons[lesson].hasLiveBug)) return this.ask(`open ${lesson}${hasBug ? ' bug' : ''}`);
+    if (!this.exported) await this.ask(`open ${lesson}${hasBug ? ' bug' : ''}`); // Also for a recording, so that the student's run is kept.
+    if (!this.exported && (!hasBug || this.lessons[lesson].hasLiveBug)) return;
     this.take({...this.exported?.runs[lesson][Number(hasBug)] ?? await this.post('recording ' + lesson), lesson, run: 0});
   }
 
@@ -45,7 +50,7 @@ class PlayRun {
   }
 
   take({frames, ...reply}) {
-    if (reply.run !== this.run || this.isRecording) Object.assign(this, {frames: [], captions: [], notes: [], entries: {}});
+    if (reply.run !== this.run || this.isRecording) Object.assign(this, {frames: [], captions: [], notes: [], entries: {}, outdatedNote: null});
     Object.assign(this, reply);
     for (const frame of frames) this.add({...frame});
     return reply;
@@ -59,8 +64,8 @@ class PlayRun {
     if (frame.note) this.notes.push(index);
     const newest = before?.state.network.flights.at(-1)?.[0] ?? 0;
     frame.sendsNews = frame.state.network.flights.some(flight => flight[0] > newest && !/heartbeat|success/.test(flight.at(-1)));
-    frame.lastNote = frame.note ?? before?.lastNote;
-    const action = frame.line ? ['\u25b8 ' + frame.line.replace(/message \d+/, 'a message')] : [];
+    frame.noteAt = frame.note ? index : before?.noteAt;
+    const action = frame.line ? ['\u25b8 ' + PlayRun.actionInWords(frame.line)] : [];
     for (const words of [...action, ...frame.captions ?? []]) this.captions.push({index, t: frame.t, words});
     this.frames.push(frame);
   }

@@ -1,9 +1,25 @@
 // Plays a recording forwards and backwards. Steps take equal time, so that short flights of messages are visible.
 'use strict';
 
+/// Makes a double click one action, whichever control has come under the pointer, and a held key too.
+/// Further quick clicks count only on a control with the class `repeats`. Keys that move or zoom still repeat.
+function ignoreRepeats() {
+  const ignore = e => {
+    e.preventDefault();
+    e.stopPropagation();
+  };
+  addEventListener('click', e => {
+    if (e.detail > 1 && e.target.closest('button, summary, canvas') && !(e.detail > 2 && e.target.closest('.repeats'))) ignore(e);
+  }, true);
+  addEventListener('keydown', e => {
+    if (e.repeat && /^( |Enter|b|h|t)$/i.test(e.key) && !e.target.closest('#find') && !(e.key === 'Enter' && e.target.closest('.repeats'))) ignore(e);
+  }, true);
+}
+
 /// Connects the toolbar and its keys with the `turn`, `step`, `toggle` and `jump` of a player.
 /// With `ownsKeys`, a menu or button with the focus does not get these keys. Enter, Up and Down still work there.
 function bindControls(player, ownsKeys) {
+  ignoreRepeats();
   const actions = {
     'turn-back': () => player.turn(-1), 'step-back': () => player.step(-1), rewind: () => player.toggle(-1),
     play: () => player.toggle(1), 'step-on': () => player.step(1), 'turn-on': () => player.turn(1),

@@ -232,6 +232,146 @@ test('Messages, disks, members and the inside of a node, by mouse and keyboard',
   requireReplay(t, await saved(page));
 });
 
+const actionsIn = async page => (await page.locator('#event-list span').allInnerTexts()).filter(words => words.startsWith('\u25b8')).reverse();
+
+async function reload(page) {
+  await page.reload();
+  await settles(page);
+}
+
+test('Whatever replaces a run of your own leaves a way back', async t => {
+  const url = await serve(t), page = await openPage(t, url + '#durable');
+  const goBack = async index => {
+    assert.ok(await page.isVisible('#kept'), 'there is no way back');
+    await page.selectOption('#kept', {index});
+    await settles(page);
+  };
+  await settles(page);
+  assert.equal(await page.isVisible('#kept'), false);
+  await atNode(page, 2, 'Fire its timer');
+  await stepUntil(page, /Node 2 commits entry 1/);
+  await atNode(page, 3, 'Stop');
+  const own = await saved(page);
+  const ways = {
+    bug: () => page.keyboard.press('b'),
+    'bug and back': async () => { for (const key of 'bb') await page.keyboard.press(key); },
+    lesson: () => openLesson(page, 'members'),
+    'by hand': () => press(page, 'Start over by hand'),
+    address: async () => {
+      await page.goto(url + '#election/2');
+      await shows(page, '#note', /won a majority/);
+      await reload(page);
+    },
+    'an action in the past': async () => {
+      await page.fill('#position', '3');
+      await atNode(page, 1, 'Hang its disk');
+    },
+    'second tab': async () => {
+      await settles(await openPage(t, url + '#replication'));
+      await press(page, 'step \u2192');
+      await shows(page, '#silent', /Another tab has changed the run/);
+    },
+  };
+  for (const [name, replace] of Object.entries(ways)) {
+    await replace();
+    await settles(page);
+    await saveScreenshot(page, 'kept-' + name);
+    await goBack(1);
+    assert.deepEqual([await saved(page), await page.inputValue('#lesson'), page.url()], [own, 'durable', url], name);
+    await showsNode(page, 3, /down/);
+  }
+  await checkSizes(page, 'kept');
+  assert.deepEqual((await page.locator('#kept option').allTextContents()).slice(1), ['A mistake: forgetting the vote: 2 actions, the last is stall 1']);
+  await goBack(1);
+  assert.deepEqual(await actionsIn(page), ['\u25b8 timeout 2', '\u25b8 stall 1']);
+  assert.match(await page.textContent('#kept'), /2 actions, the last is crash 3/);
+});
+
+test('A note stays marked as outdated after a reload, in a second tab, and in the saved run', async t => {
+  const url = await serve(t), page = await openPage(t, url + '#election/2');
+  const isMarked = async (tab, where) => {
+    await settles(tab);
+    assert.match(await tab.innerText('#note'), /^[^:]*(outdated|taken over)[^:]*:(?!.*outdated).*Next it crashes/i, where);
+  };
+  const turn = async (tab, key) => {
+    await tab.keyboard.press(key);
+    await settles(tab);
+  };
+  await settles(page);
+  await atNode(page, 2, 'Stop');
+  await atNode(page, 3, 'Stop');
+  await isMarked(page, 'at once');
+  await reload(page);
+  await turn(page, 'PageDown');
+  await isMarked(page, 'after a reload');
+  await saveScreenshot(page, 'outdated');
+  await isMarked(await openPage(t, url), 'in a second tab');
+
+  const file = path.join(scratchDirectory(t), 'my-run.scenario'), text = await saved(page);
+  requireReplay(t, text);
+  fs.writeFileSync(file, text);
+  await page.goto(await serve(t, '--scenario', file));
+  await settles(page);
+  assert.match(await page.innerText('#note'), /^All nodes begin as followers/);
+  await turn(page, 'PageDown');
+  await isMarked(page, 'in the saved run');
+  await atNode(page, 4, 'Stop');
+  await isMarked(page, 'after a further change');
+  await page.goto(url + '#election/2');
+  await shows(page, '#note', /^Node 1 has won/);
+});
+
+test('A double click or a held key is one action, and quick steps still count', async t => {
+  const page = await openPlay(t);
+  const twice = async name => {
+    await page.getByRole('button', {name, exact: true}).dblclick({delay: 50});
+    await settles(page);
+  };
+  await openLesson(page, 'replication');
+  await page.click('.node[data-node="1"] .name');
+  for (const name of ['Send a write', 'Hang its disk', 'Split the cluster', 'Stop']) await twice(name);
+  assert.deepEqual((await actionsIn(page)).slice(-4), ['write at 1', 'stall 1', 'split 1', 'crash 1'].map(line => '\u25b8 ' + line));
+  await twice('Look inside');
+  assert.ok(await page.isVisible('#inside'));
+  await openLesson(page, 'free');
+  await twice('play \u25b8');
+  assert.equal(await page.getAttribute('#play', 'aria-pressed'), 'true');
+
+  await openLesson(page, 'durable');
+  await page.dblclick('#bug');
+  await settles(page);
+  assert.equal(await page.getAttribute('#bug', 'aria-checked'), 'true');
+  for (const key of 'bb') await page.keyboard.down(key);
+  await settles(page);
+  assert.equal(await page.getAttribute('#bug', 'aria-checked'), 'false');
+  const stepsBy = async (...clickCounts) => {
+    await page.fill('#position', '0');
+    for (const clickCount of clickCounts) await page.click('#step-on', {clickCount});
+    await settles(page);
+    return page.inputValue('#position');
+  };
+  assert.equal(await stepsBy(2), await stepsBy(1));
+  assert.equal(await stepsBy(4), await stepsBy(1, 1, 1));
+});
+
+/// The lines of each bug that do the wrong thing.
+const FAULTS = {
+  'figure-8-overwritten': /^commits = held > peer_.commit;$/, 'fast-backup': /^hint = sent.previous.index;$/, durable: /^put_le.*nobody.*$/,
+  'stale-read': /^round = reads_.round\(\);$/, 'old-reply': /^const bool is_of_this_term.*$/, 'late-append': /^plan.truncate_from = .*$/,
+  'forgotten-term': /^vote = .*\ndisk = .*$/, 'forgotten-log': /^log.truncate_from.*\ndisk.cut.*$/, 'term-in-a-reply': /^adopts_term = false;$/,
+  'resent-vote': /^if \(mine.voted_for != nobody.*$/, 'equal-timeouts': /^const auto jitter.*$/, 'cleared-vote': /^peer_.vote.voted_for = nobody;$/,
+};
+
+test('Each bug\'s faulty lines are marked, and not its switch', async t => {
+  const url = await serve(t), page = await openPage(t, url);
+  for (const name of Object.keys(HARM)) {
+    await page.goto(`${url}#${name}/bug`);
+    await page.waitForURL(`${url}#${name}/bug/1`);
+    assert.match((await page.locator('#code mark').allTextContents()).map(line => line.trim()).join('\n'), FAULTS[name], name);
+    await saveScreenshot(page, 'fault-' + name);
+  }
+});
+
 test('A scenario\'s text stays text, and its limits are named', async t => {
   const file = path.join(scratchDirectory(t), HOSTILE);
   fs.writeFileSync(file, `# ${HOSTILE}\n# </script>${HOSTILE}\nnodes 1\n# ${HOSTILE}\nthen wait\nafter 1h wait\n`);

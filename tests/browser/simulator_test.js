@@ -136,3 +136,14 @@ test('The page of a long passing run has its first minute', async t => {
   await page.fill('#position', await page.getAttribute('#position', 'max'));
   await shows(page, '#clock', /^59\s\d\d\d/);
 });
+
+test('A double click on a control is one action', async t => {
+  const page = await openRun(t, 0, '--scenario', scenario('figure-8-overwritten')), filter = page.locator('#filters button').first();
+  const [position, pressed] = [Number(await page.inputValue('#position')), await filter.getAttribute('aria-pressed')];
+  await page.dblclick('#step-on');
+  assert.equal(Number(await page.inputValue('#position')), position + 1);
+  await filter.dblclick();
+  assert.notEqual(await filter.getAttribute('aria-pressed'), pressed);
+  await page.getByText('Settings of the run').dblclick();
+  assert.ok(await page.isVisible('#heading'));
+});

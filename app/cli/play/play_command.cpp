@@ -1,8 +1,9 @@
 // The page sends `POST /play?RUN KNOWN VERB ...`, percent-encoded. It has KNOWN frames of the run with the number RUN.
 // Times are in nanoseconds. Each reply has the frames that the page lacks.
 //
-//     show | open LESSON [bug] | rewind LINES TIME | run TIME | step | act WORDS | save
+//     show | open LESSON [bug] | back RUN | rewind LINES TIME | run TIME | step | act WORDS | save
 //
+// `back` returns to a run with the student's own actions that another has replaced. Each reply lists those as `kept`.
 // `recording LESSON` returns the recorded run with that lesson's bug, and changes nothing.
 #include "app/cli/play/play_command.hpp"
 
@@ -20,7 +21,9 @@
 
 #include <charconv>
 #include <csignal>
+#include <deque>
 #include <iostream>
+#include <map>
 #include <random>
 #include <sstream>
 
@@ -72,34 +75,80 @@ public:
           ? http::response{200, std::string{lessons_[number].recording}, "application/json"}
           : http::text_response(404, "there is no such recording");
     if (!session_)
-      open(lessons_.front().story, false);
+      open({lessons_.front().story});
     auto reply = nlohmann::json::object();
-    if (verb == "open" || (run == run_ && known == session_->frames().size() && session_->is_loaded()))
+    const bool is_current = run == present_.number && known == session_->frames().size() && session_->is_loaded();
+    if (verb == "open" || verb == "back" || is_current)
       execute(verb, words, reply);
     else if (verb != "show")
       reply["error"] = "Another tab has changed the run.";
     for (const auto until = instant::clock::now() + std::chrono::milliseconds{80};
          !session_->is_loaded() && instant::clock::now() < until;)
       session_->load();
-    return describe(std::move(reply), run == run_ ? std::min(known, session_->frames().size()) : 0);
+    return describe(std::move(reply), run == present_.number ? std::min(known, session_->frames().size()) : 0);
   }
 
 private:
-  void open(scenario story, bool with_bug) {
+  static constexpr std::size_t most_kept_runs = 20;
+
+  /// All that a replay needs.
+  struct stored_run {
+    scenario story;
+    std::size_t lesson = 0;
+    bool has_bug = false;
+    std::map<std::size_t, std::string> own_lines = {}; ///< The student's actions, by their place among the lines.
+    std::uint64_t number = 0;
+  };
+
+  /// Keeps the present run if the student has acted in it, unless `next` has all those actions too.
+  void open(stored_run next, bool has_all_actions = false) {
+    if (!present_.own_lines.empty() && !has_all_actions) {
+      kept_.push_front(present_);
+      kept_.resize(std::min(kept_.size(), most_kept_runs));
+      if (session_->is_loaded())
+        kept_.front().story = session_->up_to(session_->lines().size(), session_->now());
+    }
     session_.reset();
-    session_ = std::make_unique<session>(std::move(story), with_bug);
-    ++run_;
+    session_ = std::make_unique<session>(next.story, next.has_bug);
+    next.number = present_.number + 1;
+    present_ = std::move(next);
+  }
+
+  std::string act(const std::string& words) {
+    const auto position = session_->lines().size();
+    auto wrong = session_->act(words);
+    if (session_->lines().size() > position)
+      present_.own_lines[position] = session_->lines().back().words;
+    return wrong;
+  }
+
+  void rewind(std::size_t lines, duration time) {
+    stored_run next{session_->branch_at(lines, time), present_.lesson, present_.has_bug, present_.own_lines};
+    const auto dropped = std::erase_if(next.own_lines, [lines](const auto& each) { return each.first >= lines; });
+    open(std::move(next), dropped == 0);
+  }
+
+  std::string go_back(std::uint64_t number) {
+    const auto found = std::ranges::find(kept_, number, &stored_run::number);
+    if (found == kept_.end())
+      return "Another tab has already gone back to that run.";
+    auto next = std::move(*found);
+    kept_.erase(found);
+    open(std::move(next));
+    return {};
   }
 
   void execute(const std::string& verb, std::istream& words, nlohmann::json& reply) {
     std::size_t number = 0;
     std::int64_t time = 0;
     if (std::string rest; verb == "act" && std::getline(words, rest, '\0'))
-      reply["error"] = session_->act(rest);
+      reply["error"] = act(rest);
     else if (verb == "open" && words >> number && number < lessons_.size())
-      open(lessons_[lesson_ = number].story, words >> rest && rest == "bug" && lessons_[number].has_live_bug());
+      open({lessons_[number].story, number, words >> rest && rest == "bug" && lessons_[number].has_live_bug()});
+    else if (verb == "back" && words >> number)
+      reply["error"] = go_back(number);
     else if (verb == "rewind" && words >> number >> time)
-      open(session_->up_to(number, duration{time}), session_->has_bug());
+      rewind(number, duration{time});
     else if (verb == "run" && words >> time)
       session_->run_to(duration{time});
     else if (verb == "step")
@@ -111,7 +160,16 @@ private:
   }
 
   http::response describe(nlohmann::json reply, std::size_t known) {
-    reply.update({{"run", run_}, {"lesson", lesson_}});
+    auto kept = nlohmann::json::array();
+    for (const auto& each : kept_)
+      kept.push_back({{"run", each.number},
+                      {"lesson", each.lesson},
+                      {"actions", each.own_lines.size()},
+                      {"last", each.own_lines.rbegin()->second}});
+    reply.update({{"run", present_.number},
+                  {"lesson", present_.lesson},
+                  {"isOwn", !present_.own_lines.empty()},
+                  {"kept", kept}});
     if (!session_->is_loaded())
       reply["progress"] = session_->progress();
     if (known == 0)
@@ -122,8 +180,8 @@ private:
   std::vector<lesson> lessons_;
   std::string token_;
   std::unique_ptr<session> session_;
-  std::uint64_t run_ = 0;
-  std::size_t lesson_ = 0;
+  stored_run present_;          ///< Its `story` is what `session_` began with.
+  std::deque<stored_run> kept_; ///< The newest first.
 };
 
 /// The browser outlives this program, and gets neither its blocked signals nor its Ctrl-C.

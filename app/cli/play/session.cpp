@@ -7,6 +7,8 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <ranges>
+
 namespace troupe::playing {
 
 using namespace std::chrono_literals;
@@ -15,6 +17,22 @@ namespace {
 
 scene wait_until(duration time, std::string caption = {}) {
   return {0, "wait", true, time, scene_order{}, std::move(caption)};
+}
+
+/// The mark is part of the note's text, so that a replay and a saved run have it too.
+constexpr std::string_view outdated_mark = "Outdated: you have changed the run, so this note may no longer hold. ";
+
+/// Returns null if there is none.
+std::string* last_note_in(std::vector<scene>& lines) {
+  for (auto& each : std::views::reverse(lines))
+    if (!each.caption.empty())
+      return &each.caption;
+  return nullptr;
+}
+
+void outdate_last_note(std::vector<scene>& lines) {
+  if (auto* note = last_note_in(lines); note != nullptr && !note->starts_with(outdated_mark))
+    note->insert(0, outdated_mark);
 }
 
 } // namespace
@@ -102,6 +120,8 @@ std::string session::act(const std::string& words) {
   guarded([&] { execute(read.scenes.front()); });
   const bool is_untouched =
       !had_ended && !world_.runtime().judge().failed() && before == std::pair{world_.trace().hash(), done_.size()};
+  if (!is_untouched && !had_ended)
+    outdate_last_note(done_);
   return is_untouched ? std::exchange(ending_, {}) : ending_;
 }
 
@@ -114,8 +134,16 @@ scenario session::up_to(std::size_t lines, duration time) {
   return earlier;
 }
 
+scenario session::branch_at(std::size_t lines, duration time) {
+  auto earlier = up_to(lines, time);
+  outdate_last_note(earlier.scenes);
+  return earlier;
+}
+
 std::string session::describe(nlohmann::json fields, std::size_t known) {
   fields.update({{"now", now().count()}, {"ending", ending_}, {"hasBug", has_bug_}});
+  if (const auto* note = last_note_in(done_); note != nullptr && note->starts_with(outdated_mark))
+    fields["outdatedNote"] = *note;
   auto body = to_json_text(fields);
   body.back() = ',';
   body += R"("frames":[)";

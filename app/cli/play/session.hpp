@@ -32,6 +32,10 @@ public:
 
   /// Returns the scenario that ends at `time`, behind so many lines.
   [[nodiscard]] scenario up_to(std::size_t lines, duration time);
+  /// Returns the same for a run that goes on differently from there. Its last note is marked as outdated.
+  [[nodiscard]] scenario branch_at(std::size_t lines, duration time);
+  /// Returns the lines so far, with absolute times.
+  [[nodiscard]] const std::vector<scene>& lines() const { return done_; }
   /// Returns the run as the text of a scenario.
   [[nodiscard]] std::string save();
   /// Returns `fields` as JSON, with the state of the run and the frames behind the first `known`.
