@@ -1,6 +1,8 @@
 // The managed interface: a running node with a port, and, unless it is given one, an actor system of its own.
 #include "actors/managed_node.hpp"
 
+#include "actors/groups/kind_levels.hpp"
+#include "actors/hosted_group.hpp"
 #include "actors/link/tickets.hpp"
 #include "actors/link/url_password.hpp"
 #include "actors/log_quotes.hpp"
@@ -16,6 +18,7 @@
 #include "actors/recovered_state.hpp"
 #include "actors/running_node.hpp"
 #include "messages/features.hpp"
+#include "messages/host_name.hpp"
 #include "messages/log_offsets.hpp"
 #include "messages/shard_map.hpp"
 #include "persistence/file_system.hpp"
@@ -90,6 +93,8 @@ node_config with_ticket(node_config config) {
   check_cluster_name(config, *ticket);
   require(shards_in_name(ticket->cluster) == shards_in_name(config.cluster),
           "ticket is for the cluster \"" + ticket->cluster + "\", which has another number of shards");
+  require(has_groups_in_name(ticket->cluster) == has_groups_in_name(config.cluster),
+          has_groups_in_name(ticket->cluster) ? "ticket is for a group_host" : "ticket is for a node, and no group_host");
   config.cluster = ticket->cluster;
   return config;
 }
@@ -239,6 +244,18 @@ node_options options_of(const node_config& config, const state_machine* machine,
   return options;
 }
 
+/// Returns what the keeper of a host needs for the peer of a state machine.
+groups::open_group program_on_host(const node_config& config, group_id id, std::shared_ptr<state_machine> machine) {
+  if (machine->stored_checkpoint())
+    throw std::invalid_argument{"node: the state machine has a state on disk, which a group_host cannot move or delete "
+                                "with its group; keep the state in memory, or take a node of its own"};
+  node_options levels;
+  set_levels(levels, config, machine.get(), nullptr, groups::first_host_level);
+  auto options = config.options;
+  options.wall_clock = options.wall_clock ? options.wall_clock : system_time;
+  return {id, std::move(options), std::move(machine), levels.wanted_feature_level};
+}
+
 void require_machine(const std::shared_ptr<state_machine>& machine) {
   if (!machine)
     throw std::invalid_argument{"node: there is no state machine"};
@@ -327,7 +344,9 @@ struct node::inside {
   caf::actor_system& system;
   bool has_agenda;
   std::shared_ptr<node_observer> observer; ///< May be null.
-  running_node running;
+  std::optional<running_node> running; ///< Empty on a host.
+  caf::actor keeper;                   ///< Null unless the node is on a host,
+  group_id group;                      ///< as this group.
   peer_actor peer;
   node_actor whole;
   node_port_actor port;
@@ -337,7 +356,7 @@ struct node::inside {
   std::string bound;
   acceptor_actor acceptor;
   sharding::shard_handle shards; ///< Null unless the node is sharded.
-  std::uint32_t shard_count;
+  std::uint32_t shard_count = 0;
   node_config started_with;
   std::once_flag stopped;
 
@@ -345,21 +364,48 @@ struct node::inside {
          const typed_parts::typed_interface* typed, const sharding::setup* sharded) try
       : system{given ? *given : own.emplace().system}, has_agenda{machine && machine->effects_and_timers() != nullptr},
         observer{config.http ? config.http(config) : nullptr},
-        running{system, *files, options_of(config, machine.get(), sharded, typed != nullptr), machine,
+        running{std::in_place, system, *files, options_of(config, machine.get(), sharded, typed != nullptr), machine,
                 end_handler_of(config)},
-        peer{running.peer()}, whole{running.whole()},
-        port{spawn_port(system, placement::io, peer, config.gather, describe_program(machine, {config.id, running.start_id()}, config.options, typed), config.reads)},
-        public_port{port}, bound{to_string(running.bound())}, acceptor{running.acceptor()}, shards{running.shards()},
-        shard_count{shards_in_name(config.cluster)}, started_with{config} {
+        peer{running->peer()}, whole{running->whole()}, bound{to_string(running->bound())},
+        acceptor{running->acceptor()}, shards{running->shards()}, shard_count{shards_in_name(config.cluster)},
+        started_with{config} {
+    open_port(describe_program(machine, {config.id, running->start_id()}, config.options, typed));
+    if (observer)
+      observer->attach(system, *running);
+  } catch (...) {
+    rethrow_renamed();
+  }
+
+  inside(const group_host& host, group_id id, const std::shared_ptr<state_machine>& machine,
+         const typed_parts::typed_interface* typed)
+      : system{*access_to(host).system}, has_agenda{machine->effects_and_timers() != nullptr},
+        observer{access_to(host).observer}, keeper{access_to(host).keeper}, group{id}, bound{host.listening_at()},
+        acceptor{access_to(host).acceptor}, started_with{access_to(host).config} {
+    // From its start on, only the peer's applier may call the state machine.
+    auto program = describe_program(machine, {started_with.id, 0}, started_with.options, typed);
+    const auto opened = open_on_host(access_to(host), program_on_host(started_with, id, machine));
+    peer = opened.peer;
+    if (program.host)
+      program.host->start = opened.start_id;
+    open_port(program);
+  }
+
+  void open_port(const port_program& program) {
+    const auto& config = started_with;
+    public_port = port = spawn_port(system, placement::io, peer, config.gather, program, config.reads);
     caf::anon_send(peer, keep_operations{.for_first_leader = true});
     if (has_agenda) {
       courier = spawn_courier(system, peer, config.options.client_deadline, placement::io);
       relay = spawn_effect_relay(system, peer, config.options.effect_bytes, placement::io);
     }
-    if (observer)
-      observer->attach(system, running);
-  } catch (...) {
-    rethrow_renamed();
+  }
+
+  static std::unique_ptr<inside> start(const group_host& host, group_id id, const std::shared_ptr<state_machine>& machine,
+                                       const typed_parts::typed_interface* typed = nullptr) {
+    const logger_guard guard;
+    const auto label = label_of(access_to(host).config);
+    const log_scope scope{label};
+    return std::make_unique<inside>(host, id, machine, typed);
   }
 
   static std::unique_ptr<inside> start(caf::actor_system* given, node_config config,
@@ -380,13 +426,17 @@ struct node::inside {
   void stop() {
     finish_exit_in_on_end();
     std::call_once(stopped, [this] {
-      running.stop();
-      running.await_end();
-      if (observer)
+      if (running) {
+        running->stop();
+        running->await_end();
+      } else {
+        caf::anon_send(peer, stop_peer{});
+      }
+      if (running && observer)
         observer->stop();
       // The port hears of the peer's end, and answers what still waits.
       const blocking_caller self{system};
-      for (const auto& each : {caf::actor_cast<caf::actor>(port), courier, relay})
+      for (const auto& each : {caf::actor_cast<caf::actor>(peer), caf::actor_cast<caf::actor>(port), courier, relay})
         if (each) {
           self->monitor(each);
           self->receive([](const caf::down_msg&) {});
@@ -452,6 +502,15 @@ node::node(node_config config, std::shared_ptr<state_machine> machine, const sha
   inside_ = inside::start(nullptr, with_shards(std::move(config), shards), machine, nullptr, &shards);
 }
 
+node::node(group_host& host, group_id id, std::shared_ptr<state_machine> machine) {
+  require_machine(machine);
+  inside_ = inside::start(host, id, machine);
+}
+
+node::node(group_host& host, group_id id, std::shared_ptr<state_machine> machine,
+           const typed_parts::typed_interface& typed)
+    : inside_{inside::start(host, id, machine, &typed)} {}
+
 node::~node() = default;
 
 void node::submit(std::string command, std::function<void(outcome)> then) {
@@ -500,6 +559,8 @@ change_result node::transfer(peer_id to) {
 }
 
 change_result node::change_members(const member_change& change) {
+  if (inside_->keeper)
+    return change_members_on_host(inside_->keeper, inside_->group, change);
   return change_members_at(inside_->whole, inside_->started_with, change);
 }
 
@@ -510,6 +571,8 @@ log_index node::snapshot() {
 
 log_index node::backup(const std::string& path) {
   inside_->require_unsharded();
+  if (inside_->keeper)
+    refuse_backup_on_host();
   return back_up_now(inside_->peer, *inside_->files, inside_->started_with.data_directory, path);
 }
 

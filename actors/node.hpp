@@ -26,6 +26,7 @@ struct level_parts {
   bool are_commands_resent = false; ///< See `peer_core_parts`.
   bool keeps_elapsed_time = false;  ///< Likewise.
   bool is_named_alone = false;      ///< Likewise.
+  bool is_paced = false;            ///< Likewise. Its links then give it its turns.
   std::function<void(log_index)> before_state_moves = {}; ///< See `checkpoints::move_listener`.
   /// From `replica_opened`. With it, a peer on a shared disk is made without blocking.
   /// If `make_peer` throws, the caller sends `release_log`.

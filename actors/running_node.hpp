@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/founding/founder.hpp"
+#include "actors/groups/host_node.hpp"
 #include "actors/link/acceptor.hpp"
 #include "actors/node.hpp"
 #include "actors/shards/shard_actor.hpp"
@@ -60,6 +61,8 @@ struct node_options {
   /// Receives the commands in place of a state machine. The peer may then stop before its node.
   caf::actor service;
   bool takes_batches = false; ///< `service` is a `batch_service_actor`, and otherwise a `service_actor`.
+  /// Makes the node a host of groups, without a state machine or a service. `cluster` must end with `groups_suffix`.
+  bool hosts_groups = false;
 };
 
 /// Reads the files, and checks that the other nodes would take them for this node's. Null if there are none and `tls`
@@ -81,7 +84,9 @@ public:
 
   [[nodiscard]] const peer_actor& peer() const { return troupe_.peer; }
   /// Describes the whole node and changes its members, sharded or not.
-  [[nodiscard]] node_actor whole() const { return shards_ ? node_actor{shards_->handle()} : node_actor{troupe_.peer}; }
+  [[nodiscard]] node_actor whole() const;
+  /// Null unless the node hosts groups.
+  [[nodiscard]] caf::actor group_keeper() const { return host_ ? host_->keeper() : caf::actor{}; }
   /// Where peers' links are accepted.
   [[nodiscard]] const endpoint& bound() const { return bound_; }
 
@@ -108,6 +113,7 @@ private:
   void open(file_system& files, node_options options, std::shared_ptr<state_machine> machine,
             const node_end_handler& handler);
   [[nodiscard]] membership open_directory(file_system& files, node_options& options);
+  [[nodiscard]] link_receiver inbox() const;
   void found(const link_identity& me, const std::map<peer_id, endpoint>& members, const node_end_handler& on_end,
              const std::string& obstacle);
 
@@ -115,6 +121,7 @@ private:
   std::shared_ptr<data_directory> directory_;
   peer_troupe troupe_;
   std::optional<sharding::shard_node> shards_;
+  std::optional<groups::host_node> host_;
   std::map<peer_id, dialer_actor> dialers_;
   acceptor_actor acceptor_;
   link_listener keeper_; ///< The guard of `guarded_keeper_`, which passes all messages on.

@@ -18,7 +18,7 @@
 namespace troupe {
 
 /// Their names are those of the failures they show (docs/internals/testing.md).
-enum class mutant : std::uint8_t {
+enum class mutant : std::uint16_t {
   none,
   canary,
   E1,
@@ -215,6 +215,18 @@ enum class mutant : std::uint8_t {
   W12,
   W13,
   W14,
+  X1,
+  X2,
+  X3,
+  X4,
+  X5,
+  X6,
+  X7,
+  X8,
+  X9,
+  X10,
+  X11,
+  X12,
   N23,
   N24,
   Q15,

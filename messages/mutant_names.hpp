@@ -245,7 +245,19 @@
   each(W11, monitored_session_expires) \
   each(W12, resends_in_new_session) \
   each(W13, ignores_signs_of_life) \
-  each(W14, silence_outlasts_leader)
+  each(W14, silence_outlasts_leader) \
+  each(X1, keeper_takes_older_catalog) \
+  each(X2, list_not_synced) \
+  each(X3, new_disk_takes_old_place) \
+  each(X4, switch_ignores_disks) \
+  each(X5, removed_disk_returns) \
+  each(X6, catalog_reuses_id) \
+  each(X7, catalog_takes_older_members) \
+  each(X8, failed_replica_is_forgotten) \
+  each(X9, remade_group_keeps_session) \
+  each(X10, publishes_before_promise) \
+  each(X11, older_program_takes_kind) \
+  each(X12, host_leaves_with_majority)
 // clang-format on
 
 namespace troupe {

@@ -1,5 +1,6 @@
 #include "messages/shard_map.hpp"
 
+#include "messages/host_name.hpp"
 #include <algorithm>
 #include <charconv>
 
@@ -191,6 +192,8 @@ std::uint32_t shards_in_name(std::string_view cluster) {
 }
 
 std::string name_without_shards(std::string_view cluster) {
+  if (has_groups_in_name(cluster))
+    cluster.remove_suffix(groups_suffix.size());
   return std::string{shards_in_name(cluster) == 0 ? cluster : cluster.substr(0, cluster.rfind(before_shard_count))};
 }
 

@@ -36,6 +36,7 @@ void put_map(std::string& out, const shard_map& map);
 [[nodiscard]] std::string name_with_shards(std::string_view cluster, std::uint32_t shards);
 /// Returns the number of shards in such a name; 0 if it has none.
 [[nodiscard]] std::uint32_t shards_in_name(std::string_view cluster);
+/// Returns the name that the user has given, also for a cluster of hosts (host_name.hpp).
 [[nodiscard]] std::string name_without_shards(std::string_view cluster);
 
 } // namespace troupe

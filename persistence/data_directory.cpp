@@ -1,5 +1,6 @@
 #include "persistence/data_directory.hpp"
 
+#include "messages/host_name.hpp"
 #include "messages/shard_map.hpp"
 #include "messages/mutant.hpp"
 #include "persistence/given_up.hpp"
@@ -392,6 +393,12 @@ std::optional<data_directory::content> data_directory::read_identity(file_system
 }
 
 void data_directory::require_ours(const std::string& cluster, peer_id node, const std::vector<peer_id>& members) const {
+  if (has_groups_in_name(content_.cluster) != has_groups_in_name(cluster))
+    throw storage_error{path_,
+                        std::string{has_groups_in_name(cluster) ? "belongs to a node, and this program is a group_host"
+                                                                : "belongs to a group_host, and this program is none"}
+                            + ". Nothing was changed. Start the directory's own program, or use another directory",
+                        damage::none};
   if (const auto shards = shards_in_name(content_.cluster); shards != shards_in_name(cluster))
     throw storage_error{path_,
                         "belongs to cluster \"" + content_.cluster + "\"; asked for was cluster \"" + cluster + "\". "

@@ -56,6 +56,8 @@ struct link_options {
   /// Accepted connections that have not introduced themselves; beyond, the oldest is closed.
   std::size_t pending_hellos = 64;
 
+  bool has_many_groups = false; ///< The node is a `group_host`.
+
   /// Seeds the jitter of the back-off.
   std::uint64_t seed = 1;
 };

@@ -2,6 +2,7 @@
 
 #include "actors/peer/quorum.hpp"
 #include "actors/support/shell_word.hpp"
+#include "messages/mutant_names.hpp"
 #include "messages/phrases.hpp"
 #include "messages/wire.hpp"
 
@@ -84,6 +85,27 @@ change_step plan_invitation(membership changed, const change_request& request, c
   return next_step(std::move(changed));
 }
 
+/// A group on hosts takes a disk without a ticket, since the hosts' own group has admitted that.
+/// Its host deletes a removed replica with its vote. So that disk must never return, and the group must not forget it.
+change_step plan_admission(membership changed, const change_request& request) {
+  const auto* one = changed.find(request.id);
+  if (one != nullptr && one->disk == request.disk)
+    return done_step(changed);
+  if (changed.has_removed(request.disk) && !TROUPE_MUTANT(removed_disk_returns))
+    return refused_step("the disk of " + node_name(request.id)
+                        + " was a member of this group, and cannot return; take another host, or replace that disk");
+  if (one != nullptr)
+    return request.what == goal::replace
+        ? plan_removal(std::move(changed), request.id)
+        : refused_step(node_name(request.id) + " is a member with its former disk; replace it");
+  const bool stays_learner =
+      request.stays_learner || (request.what == goal::replace && last_with_id(changed, request.id)->was_learner);
+  changed.members[request.id] = {request.disk, request.address, changed.version + 1, {}, false, false, stays_learner};
+  if (encode(changed).size() > most_membership_bytes)
+    return refused_step("this group has had too many members to remember one more; copy its state to a new group");
+  return next_step(std::move(changed));
+}
+
 change_step plan_join(membership changed, const change_request& request) {
   const auto* one = changed.find(request.id);
   if (one == nullptr || one->ticket_hash.empty() || one->ticket_hash != request.ticket_hash)
@@ -138,7 +160,7 @@ change_step plan_change(const membership& present, const change_request& request
   for (const auto& [id, other] : present.members)
     if (id != request.id && other.address == address)
       return refused_step(address + " is the address of " + node_name(id));
-  return plan_invitation(present, request, address);
+  return request.disk != uuid{} ? plan_admission(present, request) : plan_invitation(present, request, address);
 }
 
 membership leave_joint(membership joint) {

@@ -26,7 +26,7 @@ struct change_request {
   std::string address = {};
   bool stays_learner = false;
   std::string ticket_hash = {};
-  uuid disk = {};
+  uuid disk = {}; ///< Of `join`. With `add` and `replace`: the new member is that disk, and needs no ticket.
   log_index index = {};
   /// The version of the last entry that was written for this request. Of `transfer`: the term that is to end.
   std::uint64_t begun_with = 0;

@@ -51,7 +51,9 @@ next_role candidate::note_durable() {
 // Sends RequestVote to each voter that has not answered. Messages may be lost, so `tick` repeats this (§5.1).
 void candidate::ask_for_votes() {
   const auto heartbeat = peer_.options.times.heartbeat;
-  asks_again_at_ = peer_.now + (cause_ == election_cause::death ? std::min(leader_watch::pace, heartbeat) : heartbeat);
+  // Thousands of groups may have lost their majority at once. So these ask ever more seldom.
+  const auto pace = peer_.is_paced ? std::max(leader_watch::pace, peer_.now - began_at_) : leader_watch::pace;
+  asks_again_at_ = peer_.now + (cause_ == election_cause::death ? std::min(pace, heartbeat) : heartbeat);
   if (!votes_.has_answered(peer_.self))
     return; // Its own vote is not durable yet. `note_durable` asks then.
   request_vote request;

@@ -2,6 +2,7 @@
 
 #include "actors/peer/append.hpp"
 #include "messages/mutant_names.hpp"
+#include "troupe/dice.hpp"
 
 namespace troupe::role {
 
@@ -27,9 +28,13 @@ void follower::note_leader_contact(peer_id id) {
 }
 
 // If that leader dies, all voters notice at once. They run in the order of their ids, so that the votes do not split.
+// The groups of a host each have another order, so that one survivor does not win them all.
 void follower::watch_leader(peer_id id) {
+  const auto place_of = [this](peer_id each) {
+    return peer_.is_paced ? dice{each.value() << 32 ^ peer_.group.value()}.roll() : each.value();
+  };
   const auto runs_earlier = [&](peer_id each) {
-    return each < peer_.self && each != id && peer_.members().is_voter(each);
+    return place_of(each) < place_of(peer_.self) && each != id && peer_.members().is_voter(each);
   };
   peer_.watch.follow(id, static_cast<unsigned>(std::ranges::count_if(peer_.members().members(), runs_earlier)));
 }

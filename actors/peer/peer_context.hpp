@@ -51,7 +51,7 @@ struct fatal_error {
 using peer_action =
     std::variant<peer_message, persist, read_log, snapshot_request, applier_request, client_reply, start_replicator,
                  stop_replicator, to_replicator, set_timer, raft_event::flush, membership, change_ended, make_promise,
-                 level_reply, effects_due, fact, fatal_error, order_ended>;
+                 level_reply, effects_due, fact, fatal_error, order_ended, campaign_report>;
 
 struct peer_output {
   std::vector<peer_action> actions; ///< The actor executes them in this order.

@@ -26,6 +26,8 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
     raft_.expect_time_offset();
   if (parts.keeps_elapsed_time)
     raft_.keep_elapsed_time();
+  if (parts.is_paced)
+    raft_.pace_campaigns();
 }
 
 void peer_core::pass_on(raft_output& out) {
@@ -39,6 +41,8 @@ void peer_core::pass_on(raft_output& out) {
     each.keeps_margin = peer_.copies.is_state_on_disk;
   emit_all(out.pieces);
   emit_all(out.facts);
+  if (out.campaign)
+    peer_.emit(*out.campaign);
   if (out.followers_changed)
     match_replicators();
   if (out.news) {

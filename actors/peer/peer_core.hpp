@@ -34,6 +34,7 @@ struct peer_core_parts {
   std::shared_ptr<const finished_index> finished = {}; ///< How far the applier has come within its work. May be null.
   bool keeps_elapsed_time = false;                     ///< See `log_clock::keep_elapsed_time`.
   bool is_named_alone = false; ///< Its node's settings name no other member, so an empty disk would found a cluster.
+  bool is_paced = false;       ///< See `raft_state::is_paced`.
 };
 
 /// That member is reached at a new address. The peer ignores members that have none.

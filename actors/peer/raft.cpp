@@ -100,7 +100,7 @@ void raft::adopt_higher_term(const envelope& about) {
 
 // Changes the role (Figure 4). A peer that steps down keeps its vote. Otherwise it could vote twice in one term.
 void raft::become(next_role next) {
-  if (next.what == next_role::same)
+  if (next.what == next_role::same || (next.what == next_role::pre_candidate && !take_turn()))
     return;
   if (is_leader())
     leading()->end(why_not_served());
@@ -136,7 +136,7 @@ void raft::handle_always(const linked_members& linked) {
 // -- when an election starts (§5.2) ----------------------------------------------------------------------------------
 
 instant raft::next_deadline() const {
-  if (phase_ != phase::active)
+  if (phase_ != phase::active || (turn_ == turn::awaited && !is_leader()))
     return instant::max();
   const auto of_role = std::visit([](const auto& each) { return each.deadline(); }, role_);
   return is_leader() ? of_role : std::min(of_role, election_deadline());
@@ -187,6 +187,26 @@ void raft::handle_election_timeout() {
   if (TROUPE_MUTANT(no_pre_vote))
     next.what = next_role::candidate;
   become(next);
+}
+
+// Returns whether a pre-vote may begin now. Otherwise the peer asks its host for a turn, and keeps its role meanwhile.
+bool raft::take_turn() {
+  if (!peer_.is_paced || turn_ == turn::given) {
+    turn_ = turn::none;
+    return true;
+  }
+  if (std::exchange(turn_, turn::awaited) == turn::none)
+    peer_.out.campaign = {.wants_turn = true};
+  return false;
+}
+
+// Another member may have won meanwhile. The turn then goes back unused.
+void raft::handle(raft_event::campaign_turn) {
+  turn_ = turn::given;
+  if (!is_leader())
+    handle(raft_event::tick{peer_.now});
+  if (std::exchange(turn_, turn::none) == turn::given)
+    peer_.out.campaign = {.wants_turn = false};
 }
 
 // Returns whether a full disk makes the peer skip this election. As leader it could accept no commands.

@@ -44,6 +44,8 @@ public:
   /// See `log_clock` for these two.
   void keep_elapsed_time() { peer_.clock.keep_elapsed_time(); }
   void set_clock_offset(std::int64_t offset) { peer_.clock.note_clock_offset(offset); }
+  /// See `raft_state::is_paced`.
+  void pace_campaigns() { peer_.is_paced = true; }
   /// Sets the feature levels, which read leases depend on. The first call comes before `raft_event::begin`.
   void set_levels(const level_state& levels) { peer_.levels = levels; }
   /// Notes that the state machine has applied the log up to `index`.
@@ -91,6 +93,7 @@ public:
 
 private:
   enum class phase { made, active, stopped };
+  enum class turn { none, awaited, given };
   /// What a peer makes of a request whose sender claims to lead.
   enum class leader_claim {
     accepted, ///< The peer now follows the sender, in the sender's term.
@@ -115,6 +118,7 @@ private:
   void handle(raft_event::committed event);
   void handle(raft_event::commit_whole_log);
   void handle(raft_event::time_out) { peer_.timer.hasten(peer_.now); }
+  void handle(raft_event::campaign_turn);
   void handle(raft_event::compact event);
   void handle(raft_event::restart_replicator event);
 
@@ -140,6 +144,7 @@ private:
 
   [[nodiscard]] bool note_pause(duration late);
   void handle_election_timeout();
+  [[nodiscard]] bool take_turn();
   [[nodiscard]] bool note_timeout_if_full();
   [[nodiscard]] instant election_deadline() const { return std::max(peer_.timer.deadline(), peer_.may_stand_at()); }
   [[nodiscard]] bool awaits_own_vote() const {
@@ -171,6 +176,7 @@ private:
   std::variant<role::follower, role::candidate, role::leader> role_{role::follower{peer_}};
   snapshot_receiver receiver_{peer_};
   phase phase_ = phase::made;
+  turn turn_ = turn::none;
   unsigned timeouts_while_full_ = 0;           ///< Election timeouts since the disk became full.
   std::pair<term_number, instant> last_heard_; ///< The last message from any leader. A pre-vote does not reset it.
   std::string_view last_refusal_;

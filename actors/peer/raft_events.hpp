@@ -54,8 +54,10 @@ struct committed {
 };
 /// The group is given up, and can never have a leader again. All entries of this log count as committed.
 struct commit_whole_log {};
-/// The election timer is to fire now. Only the simulator sends it.
+/// The election timer is to fire now: in a new group of a host, and in the simulator.
 struct time_out {};
+/// The peer may begin one pre-vote. It answers a `campaign_report`.
+struct campaign_turn {};
 /// Drops the log up to an index that the newest snapshot stands for, and older snapshots.
 struct compact {
   log_index up_to;
@@ -113,6 +115,11 @@ struct failed_read {
   refusal why = refusal::no_leader;
 };
 
+/// A peer whose elections are paced reports to its host: it wants a turn, or does not need the one that it has got.
+struct campaign_report {
+  bool wants_turn = false;
+};
+
 /// The actions of one step, to execute in any order. A message that must wait for the disk is not among them.
 struct raft_output {
   std::vector<peer_message> send;
@@ -127,6 +134,7 @@ struct raft_output {
   std::vector<confirmed_read> confirmed_reads;
   std::vector<failed_read> failed_reads;
   std::vector<fact> facts;
+  std::optional<campaign_report> campaign;
 
   std::optional<refusal> refused;    ///< Of `propose`, `gather` and `read`.
   bool is_for_replicator = false;    ///< Of a follower's reply: it answers a present replicator.

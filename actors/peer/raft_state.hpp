@@ -136,6 +136,8 @@ struct raft_state {
   /// The members whose rollback this peer has noticed as leader, and when. See `leader::note_rollback`.
   std::map<peer_id, instant> rolled_back;
   instant deferred_until = instant::min(); ///< See `should_defer_election`.
+  /// It shares its host with many groups, and begins a pre-vote only in its turn. See `groups::campaign_pacer`.
+  bool is_paced = false;
   peer_counters counters;
 
   instant now{};              ///< The time of the present step.

@@ -27,10 +27,6 @@ const typed_parts::typed_machine* actor_in(const starting_program& program) {
   return dynamic_cast<const typed_parts::typed_machine*>(program.machine);
 }
 
-std::string_view interface_of(const starting_program& program) {
-  return program.is_durable_peer ? peer_interface : actor_in(program) != nullptr ? actor_interface : node_interface;
-}
-
 std::optional<std::string> first_command(file_system& files, const std::string& path, const disk_identity& owner) {
   const auto log = read_whole_log(files, path, owner);
   const auto own = log.groups.find(group_id{});
@@ -64,6 +60,10 @@ bool is_foreign_to(const typed_parts::typed_machine& actor, file_system& files, 
 }
 
 } // namespace
+
+std::string_view interface_of(const starting_program& program) {
+  return program.is_durable_peer ? peer_interface : actor_in(program) != nullptr ? actor_interface : node_interface;
+}
 
 void check_interface(file_system& files, const std::string& directory, const data_directory::content& noted,
                      const starting_program& program) {

@@ -26,6 +26,9 @@ struct starting_program {
   bool is_embedded = true; ///< False for the server.
 };
 
+/// Returns what the file holds for that program.
+[[nodiscard]] std::string_view interface_of(const starting_program& program);
+
 /// Throws `storage_error` if `directory`, whose identity is `noted`, belongs to another interface. Writes nothing.
 void check_interface(file_system& files, const std::string& directory, const data_directory::content& noted,
                      const starting_program& program);

@@ -2,6 +2,9 @@
 
 #include "app/cli/data_path.hpp"
 #include "app/cli/options/shown.hpp"
+#include "messages/host_name.hpp"
+#include "persistence/data_directory.hpp"
+#include "persistence/host_list.hpp"
 #include "persistence/log_dump.hpp"
 #include "persistence/log_inspection.hpp"
 #include "persistence/replica_directory.hpp"
@@ -75,7 +78,9 @@ void print_table(const log_inspection& found) {
 /// Returns the data groups of a sharded node. Throws `storage_error`.
 std::vector<group_id> data_groups_in(file_system& files, const std::string& directory) {
   std::vector<group_id> groups;
-  if (files.exists(directory + "/groups"))
+  if (const auto noted = data_directory::read_identity(files, directory); noted && has_groups_in_name(noted->cluster))
+    static_cast<void>(host_list::read(files, directory)); // A host's groups share one log.
+  else if (files.exists(directory + "/groups"))
     for (const auto& [group, members] : replica_directory::read_list(files, directory).replicas)
       groups.push_back(group);
   return groups;

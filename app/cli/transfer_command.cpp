@@ -58,6 +58,22 @@ exit_code await_new_leaders(tool_client& client, group_leaders former, const tra
   return exit_code::ok;
 }
 
+bool hosts_groups(const node_status& status) {
+  return nlohmann::json::parse(status.json, nullptr, false).contains("hosted_groups");
+}
+
+exit_code transfer_hosted_groups(tool_client& client, peer_id host, const transfer_settings& settings) {
+  if (settings.at.size() > 1 || settings.group != 0 || settings.to != 0
+      || (settings.from != 0 && settings.from != host.value()))
+    return refuse_transfer(client, exit_code::usage,
+                           "a group_host hands over all its groups; name only that host with --at, and no group or node");
+  if (const auto answer = client.call({"TROUPE", "TRANSFER", "FROM", std::to_string(host.value())}); !answer.is_ok())
+    return refuse_transfer(client, answer.is_lost() ? exit_code::unreachable : exit_code::failed,
+                           server_error(answer.text));
+  std::cout << "node " << host.value() << " has handed over its groups\n";
+  return exit_code::ok;
+}
+
 exit_code transfer_data_groups(const transfer_settings& settings) {
   if (settings.from != 0 && (settings.group != 0 || settings.to != 0)) {
     std::cerr << "troupe transfer: --from hands over all groups of a node, so it takes neither --group nor --to\n";
@@ -68,6 +84,8 @@ exit_code transfer_data_groups(const transfer_settings& settings) {
   const auto before = client.choose();
   if (const auto* none = std::get_if<no_status>(&before))
     return refuse_transfer(client, exit_code_of(*none), server_error(none->why));
+  if (const auto& status = std::get<node_status>(before); hosts_groups(status))
+    return transfer_hosted_groups(client, status.id, settings);
   auto former = group_leaders_in(std::get<node_status>(before));
   std::erase_if(former, [&](const auto& each) {
     return settings.from != 0 ? each.second != settings.from : each.first != settings.group;
@@ -100,6 +118,8 @@ exit_code run_transfer(const transfer_settings& settings) {
   if (const auto* none = std::get_if<no_status>(&before); none != nullptr && !none->is_forbidden())
     return refuse(exit_code_of(*none), server_error(none->why));
   const auto* known = std::get_if<node_status>(&before);
+  if (known != nullptr && hosts_groups(*known))
+    return transfer_hosted_groups(client, known->id, settings);
   if (known != nullptr && known->leader == nobody)
     return refuse(exit_code::no_leader, "CLUSTERDOWN no leader is known; nothing was done, try again in a moment");
   const auto former = known != nullptr ? known->leader : nobody;

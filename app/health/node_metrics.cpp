@@ -87,6 +87,12 @@ metric_value load_by_replica(from s) {
   });
 }
 
+/// Returns nothing unless the node is a `group_host`.
+template <std::uint64_t group_counts::*field>
+metric_value of_host(from s) {
+  return s.peer.groups ? metric_value{(*s.peer.groups).*field} : metric_value{};
+}
+
 metric_value commit_times_by_replica(from s) {
   labelled_histograms all{"group"};
   if (s.shards)
@@ -208,6 +214,14 @@ constexpr metric_spec<node_status> node_metric_specs[] = {
      load_by_replica<&sharding::replica_load::queries>},
     {"group_keys", "", "Keys in a data group's shards.", size_by_group<&state_size::keys>},
     {"group_bytes", "", "The size of the data in a data group's shards.", size_by_group<&state_size::bytes>},
+
+    {"host_groups", "", "At a `group_host`: the groups of which it has a replica.", of_host<&group_counts::replicas>},
+    {"host_groups_running", "", "Of those, the groups that its program has made, and that have not ended.",
+     of_host<&group_counts::running>},
+    {"host_groups_led", "", "Of those, the groups that it leads.", of_host<&group_counts::led>},
+    {"host_groups_without_leader", "", "Its running groups that know no leader.", of_host<&group_counts::leaderless>},
+    {"host_leader_changes_total", "", "Times that one of its groups learned of a new leader.",
+     of_host<&group_counts::leader_changes>},
 };
 
 #undef READ

@@ -1,5 +1,6 @@
 #include "app/health/status.hpp"
 
+#include "actors/link/hello.hpp"
 #include "app/health/diagnosis.hpp"
 #include "app/health/memory_status.hpp"
 #include "app/health/placement_status.hpp"
@@ -131,6 +132,15 @@ void explain_full_memory(cluster_problem& full, const diagnosis& found, const no
     full.text += name_holders(status);
 }
 
+cluster_problem leaderless_groups(const group_counts& groups, peer_id at) {
+  auto text = std::to_string(groups.leaderless) + " of " + std::to_string(groups.running) + " groups know no leader at node "
+      + std::to_string(at.value());
+  for (const auto& name : groups.leaderless_names)
+    text += (&name == &groups.leaderless_names.front() ? ": \"" : ", \"") + without_controls(name) + '"';
+  return {"group_down", at, text + (groups.leaderless > groups.leaderless_names.size() ? " and others" : ""),
+          "an election takes a few seconds; then check that a majority of each group's hosts run, and have made it"};
+}
+
 void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const node_status& status) {
   for (const auto& each : found.members())
     json["cluster"].push_back(member_json(each, status));
@@ -138,6 +148,8 @@ void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const n
   auto problems = found.problems();
   if (status.shards && status.peer.why_refused.empty())
     std::ranges::move(shard_problems(*status.shards, status.peer), std::back_inserter(problems));
+  if (const auto& groups = status.peer.groups; groups && groups->leaderless > 0)
+    problems.push_back(leaderless_groups(*groups, status.peer.id));
   for (const auto& cause : found.problems())
     if (cause.code == "rolled_back")
       std::erase_if(problems, [&](const auto& each) { return each.code == "lagging" && each.node == cause.node; });
@@ -228,6 +240,12 @@ std::string status_json(const node_status& status) {
     json["notes"].push_back({{"code", each.code}, {"text", each.text}});
   if (status.shards)
     json["shards"] = shards_json(*status.shards);
+  if (const auto& groups = peer.groups)
+    json["hosted_groups"] = {{"replicas", groups->replicas},
+                             {"running", groups->running},
+                             {"led", groups->led},
+                             {"without_leader", groups->leaderless},
+                             {"first_without_leader", groups->leaderless_names}};
   if (status.reader == audience::embedder)
     json["embedded"] = true;
   return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace); // A path may be any bytes.

@@ -4,6 +4,7 @@
 #include "actors/node_calls.hpp"
 #include "actors/node_snapshots.hpp"
 #include "app/protocol/words.hpp"
+#include "messages/host_name.hpp"
 #include "messages/library_names.hpp"
 
 #include <nlohmann/json.hpp>
@@ -126,6 +127,8 @@ private:
   [[nodiscard]] admin_reply transfer_groups(bool is_of_node, call_words words) const {
     if (words.empty() || words.size() > (is_of_node ? 1U : 2U))
       refuse_unknown_call();
+    if (hosts_groups())
+      return transfer_hosted_groups(is_of_node && number_in(words[0]) == config.id.value());
     if (!shards)
       throw std::runtime_error{"this cluster is not sharded, so it has one leader; name no group or node"};
     sharding::transfer_order order{no_group, nobody, words.size() == 2 ? peer_id{number_in(words[1])} : nobody};
@@ -135,6 +138,16 @@ private:
       order.group = group_id{static_cast<std::uint32_t>(number_in(words[0], ~std::uint32_t{}))};
     const auto why = ask<std::string>(groups, order).value_or(has_stopped);
     return reply_of({why.empty() ? change_result::kind::done : change_result::kind::not_done, with_library_names(why)});
+  }
+
+  [[nodiscard]] bool hosts_groups() const { return has_groups_in_name(config.cluster); }
+
+  /// Replies once all groups have their new leaders.
+  [[nodiscard]] admin_reply transfer_hosted_groups(bool names_this_host) const {
+    if (!names_this_host)
+      throw std::runtime_error{"a group_host hands over all its own groups; name it with --at, and no group or node"};
+    const auto outcome = ask<change_outcome>(caf::actor_cast<caf::actor>(whole), troupe::groups::hand_over_all{});
+    return reply_of(outcome ? outcome->result : change_result{change_result::kind::unknown, has_stopped});
   }
 
   /// `troupe member remove` begins with this.
@@ -148,6 +161,8 @@ private:
   [[nodiscard]] admin_reply back_up(bool is_done) const {
     if (shards)
       throw std::runtime_error{"a sharded_node has no backup; export each shard with reads"};
+    if (hosts_groups())
+      throw std::runtime_error{"a group_host has no backup; export the state of each group with reads"};
     if (is_done) {
       record_backup(*real_file_system(), config.data_directory);
       return reply_of({change_result::kind::done});

@@ -3,6 +3,7 @@
 
 #include "protocol.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <optional>
@@ -17,29 +18,34 @@ using directory =
 
 class caller {
 public:
-  static constexpr std::chrono::milliseconds timeout{250}; ///< For one attempt.
+  static constexpr std::chrono::milliseconds timeout{250}; ///< For one attempt. It grows while the servers are slow.
 
   caller(caf::event_based_actor* self, directory find) : self_{self}, find_{std::move(find)} {}
 
   /// Makes one attempt at one of `servers`. If that fails, `then` gets nothing, and the next one goes to another server.
   template <class Reply>
   void call(const server_names& servers, auto request, std::function<void(std::optional<Reply>)> then) {
-    auto& turn = turns_[servers];
-    const auto fail = [&turn, tried = turn, then](const caf::error&) {
-      turn = std::max(turn, tried + 1);
+    auto& known = groups_[servers];
+    const auto fail = [&known, tried = known.turn, then](const caf::error& why) {
+      known.turn = std::max(known.turn, tried + 1);
+      known.patience = std::min(known.patience + (why == caf::sec::request_timeout ? 1 : 0), 20);
       then(std::nullopt);
     };
-    find_(self_, servers[turn % servers.size()], [self = self_, request, then, fail](const caf::actor& server) {
-      if (!server)
-        return fail({});
-      self->request(server, timeout, request).then([then](const Reply& reply) { then(reply); }, fail);
+    const auto succeed = [&known, then](const Reply& reply) { known.patience = 1, then(reply); };
+    find_(self_, servers[known.turn % servers.size()], [=, self = self_, limit = known.patience * timeout](caf::actor to) {
+      to ? void(self->request(to, limit, request).then(succeed, fail)) : fail({});
     });
   }
 
 private:
+  struct attempts {
+    std::size_t turn = 0;
+    int patience = 1;
+  };
+
   caf::event_based_actor* self_;
   directory find_;
-  std::map<server_names, std::size_t> turns_;
+  std::map<server_names, attempts> groups_;
 };
 
 } // namespace shards

@@ -71,10 +71,14 @@ struct group_state {
     return {true};
   }
 
+  /// The sender deletes its copy after our reply. So that reply needs the right group, and the configuration.
+  [[nodiscard]] bool can_take(const hand_off& one) const { return one.to == own && one.number <= present.number; }
+
   result install(hand_off arrived) {
-    if (auto& its = shards[arrived.shard % shard_count]; arrived.number == present.number && its.is_moving)
+    auto& its = shards[arrived.shard % shard_count];
+    if (can_take(arrived) && arrived.number == present.number && its.is_moving)
       its = {own, false, std::move(arrived.values), std::move(arrived.duplicates)};
-    return {arrived.number <= present.number};
+    return {can_take(arrived)};
   }
 
   result drop(const hand_off& done) {
@@ -101,22 +105,27 @@ public:
           return m.what == verb::get ? read([this, m] { return state_.execute(m); })
                                      : write('o', m, make_response_promise());
         },
-        [this](const hand_off& m) { return write('i', m, make_response_promise()); },
+        [this](const hand_off& m) {
+          return state_.can_take(m) ? write('i', m, make_response_promise()) : read([] { return result{}; });
+        },
         [this](caf::update_atom) {
           delayed_send(this, std::chrono::milliseconds{50}, caf::update_atom_v);
           if (is_leader_)
-            state_.is_settled() ? fetch_configuration() : send_shards();
+            fetch_configuration(), send_shards();
         });
   }
 
 private:
+  // During a move it fetches the latest one, because a later join may have corrected the names of the next group.
   void fetch_configuration() {
     if (std::exchange(is_fetching_, true))
       return;
-    caller_.call<configuration>(controllers_, query{state_.present.number + 1}, [this](const auto& next) {
+    const auto wanted = state_.is_settled() ? query{state_.present.number + 1} : query{};
+    caller_.call<configuration>(controllers_, wanted, [this](const auto& next) {
       is_fetching_ = false;
-      if (next && next->number == state_.present.number + 1)
-        write('c', *next);
+      fetched_ = next.value_or(fetched_);
+      if (state_.is_settled() && fetched_.number == state_.present.number + 1)
+        write('c', fetched_);
     });
   }
 
@@ -126,19 +135,21 @@ private:
       const auto& its = state_.shards[i];
       if (!its.is_moving || its.holder == state_.own || !sending_.insert(i).second)
         continue;
-      const hand_off whole{state_.present.number, i, its.values,
+      const hand_off whole{state_.present.number, i, its.holder, its.values,
                            state_.chosen.moves_duplicates ? its.duplicates : duplicate_table{}};
-      const auto& next_group = state_.present.groups.at(its.holder);
+      const bool is_newer = fetched_.number > state_.present.number && fetched_.groups.contains(its.holder);
+      const auto& next_group = (is_newer ? fetched_ : state_.present).groups.at(its.holder);
       caller_.call<result>(next_group, whole, [this, i, number = whole.number](const auto& reply) {
         sending_.erase(i);
         if (reply && reply->is_done)
-          write('d', hand_off{number, i, {}, {}});
+          write('d', hand_off{number, i, 0, {}, {}});
       });
     }
   }
 
   server_names controllers_;
   caller caller_;
+  configuration fetched_;
   bool is_fetching_ = false;
   std::set<std::uint32_t> sending_; ///< The shards with an attempt under way.
 };

@@ -512,6 +512,27 @@ TEST_CASE("4B-14: a group serves each shard as soon as it has arrived") {
   check_keys_of(test, 102, before);
 }
 
+TEST_CASE("4X-3: a join with another group's servers loses nothing, and can be corrected") {
+  store test{1};
+  test.join({100});
+  test.put_keys(10);
+  test.ask(change{.joining = {{102, servers_of("101")}}});
+  test.world.advance(2s);
+  test.join({102});
+  test.check_all();
+  test.check_end();
+}
+
+TEST_CASE("4X-4: clerks wait for disks that are slower than their first timeout") {
+  store test{1000};
+  test.join({100});
+  test.for_servers(test.all, {}, [](auto& its, peer_id id) { its.slow_disk(id, 300ms); });
+  test.put_keys(2);
+  test.join({101});
+  test.check_all();
+  test.check_history();
+}
+
 /// All shards move once a second, while replies get lost.
 void play_flaw(const options& flawed) {
   store test{flawed, true};

@@ -94,11 +94,12 @@ auto inspect(auto& f, result& x) {
 struct hand_off {
   std::uint64_t number = 0; ///< Of the configuration that moves the shard.
   std::uint32_t shard = 0;
+  group_number to = 0;
   std::map<std::string, std::string> values;
   duplicate_table duplicates;
 };
 auto inspect(auto& f, hand_off& x) {
-  return troupe::compat::fields(f, x, x.number, x.shard, x.values, x.duplicates);
+  return troupe::compat::fields(f, x, x.number, x.shard, x.to, x.values, x.duplicates);
 }
 
 } // namespace shards

@@ -132,6 +132,18 @@ struct replica_progress {
   log_index applied;
 };
 
+/// The groups of one `group_host`, without its catalog.
+struct group_counts {
+  static constexpr std::size_t most_names = 5;
+
+  std::uint64_t replicas = 0;       ///< On its disk.
+  std::uint64_t running = 0;        ///< Those that its program has made, and that have not ended.
+  std::uint64_t led = 0;            ///< Those that it leads.
+  std::uint64_t leaderless = 0;     ///< Running ones that know no leader.
+  std::uint64_t leader_changes = 0; ///< How often one has learned of a new leader, since the host's start.
+  std::vector<std::string> leaderless_names = {}; ///< The first `most_names`.
+};
+
 /// What a peer knows of itself, at one instant.
 struct peer_state {
   peer_id id;
@@ -234,6 +246,8 @@ struct peer_state {
   /// Why its cluster refuses this node, and the remedy; empty if it does not.
   /// After a refusal of its disk the role is "stopped". Otherwise the node keeps trying.
   std::string why_refused = {};
+  /// Only at a `group_host`. The other members then describe its peer of the catalog.
+  std::optional<group_counts> groups = {};
 };
 
 /// Who leads, as one node knows it. A node that is cut off learns late that it leads no more. So this is no lock.

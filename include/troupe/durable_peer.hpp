@@ -89,6 +89,12 @@ public:
 
 private:
   struct inside;
+  template <class Service>
+  friend durable_peer make(group_host& host, group_id id, Service&& service);
+  /// Without `service`, these two call `factory`.
+  static durable_peer on_host(group_host& host, group_id id, const service_actor& service, const service_factory& factory);
+  static durable_peer on_host(group_host& host, group_id id, const batch_service_actor& service,
+                              const batch_service_factory& factory);
   explicit durable_peer(std::unique_ptr<inside> made);
   friend durable_peer make(caf::actor_system& system, const node_config& config, service_actor service);
   template <class Service>

@@ -65,6 +65,7 @@ enum class applier_mode {
   thread,
 };
 
+class group_host;
 class node_observer;
 struct node_config;
 /// See `node_config::http`.
@@ -142,6 +143,10 @@ public:
 
   /// The same in an actor system of yours, which must outlive the node. `node_system` has the right settings.
   node(caf::actor_system& system, node_config config, std::shared_ptr<state_machine> machine);
+
+  /// Makes this host's node of a group. It throws as `make` of group_host.hpp does, and for a state on disk.
+  /// `stop` keeps the data. A failure ends only this group. There is no `backup`, and `change_members` takes hosts.
+  node(group_host& host, group_id id, std::shared_ptr<state_machine> machine);
 
   /// `stop`.
   ~node();
@@ -239,6 +244,7 @@ protected:
   /// For `replicated`: the port also takes the typed requests of `typed`, which must outlive the node.
   node(caf::actor_system& system, node_config config, std::shared_ptr<state_machine> machine,
        const typed_parts::typed_interface& typed);
+  node(group_host& host, group_id id, std::shared_ptr<state_machine> machine, const typed_parts::typed_interface& typed);
   /// For `sharded_node`.
   node(node_config config, std::shared_ptr<state_machine> machine, const sharding::setup& shards);
 

@@ -61,7 +61,7 @@ void stage_node::start(const std::optional<membership>& known, const level_parts
 void stage_node::make(const std::optional<membership>& known, const level_parts& levels) {
   TROUPE_ASSERT(!alive(), "a node lives one life at a time");
   auto& [runtime, network, checker, self, group, members, options, disk, latency, chance, on_command, on_snapshot,
-         machine, on_end, shards, next_service, takes_batches, cluster] = parts_;
+         machine, on_end, shards, next_service, takes_batches, cluster, host] = parts_;
   network.open(self);
   checker.service_begins(self);
   service_hooks hooks{[id = self, &checker = checker, hears = on_command](const applied_command& command) {
@@ -76,7 +76,9 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
                       next_service, [&runtime = runtime](duration cost) { runtime.spend(cost); }};
   const auto service = takes_batches ? untyped(spawn_batch_player(runtime.system(), std::move(hooks), chance.fork()))
                                      : untyped(spawn_service_player(runtime.system(), std::move(hooks)));
-  auto store = std::make_shared<delayed_storage>(runtime, chance.fork(), latency, disk->open(), model_, valve_);
+  auto store = host
+      ? std::make_shared<delayed_storage>(runtime, chance.fork(), latency, disk->open(), host->model_of, valve_)
+      : std::make_shared<delayed_storage>(runtime, chance.fork(), latency, disk->open(), model_, valve_);
   peer_parts made_of;
   made_of.self = self;
   made_of.group = group;
@@ -101,8 +103,8 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
   };
   life made{{}, caf::actor_cast<caf::strong_actor_ptr>(service), std::move(store)};
   const level_parts with_session{levels.options, levels.promises, disk->session()};
-  if (shards)
-    make_sharded(std::move(made_of), known.value(), with_session, made);
+  if (shards || host)
+    make_with_switch(std::move(made_of), known.value(), with_session, made);
   else
     made.actors = make_peer(runtime.system(), std::move(made_of), known, with_session);
   life_.emplace(std::move(made));
@@ -118,16 +120,23 @@ void stage_node::make(const std::optional<membership>& known, const level_parts&
 }
 
 // As `running_node` does. A start that fails leaves no actor behind.
-void stage_node::make_sharded(peer_parts root, const membership& known, const level_parts& levels, life& made) {
-  const auto& own = *parts_.shards;
+void stage_node::make_with_switch(peer_parts root, const membership& known, const level_parts& levels, life& made) {
   since_ = known.members.at(parts_.self).since;
   made.links_of_shards = root.others;
+  const auto spawn_host = [&] {
+    const auto [actors, inbox, whole] = parts_.host->spawn(std::move(root), known, levels);
+    std::tie(made.actors, made.inbox, made.whole) = std::tie(actors, inbox, whole);
+  };
+  const auto spawn_shards = [&] {
+    const auto& own = *parts_.shards;
+    sharding::shard_node_parts its{{parts_.self, since_}, own.disk->boot(), own.setup(), root.options, root.where,
+                                   root.on_fatal,         own.wrap_host};
+    made.actors = own.spawn(made.shards, std::move(its), std::move(root), known, levels);
+    made.inbox = made.shards->inbox();
+    made.whole = made.shards->handle();
+  };
   try {
-    parts_.runtime.spawn_for(process(), [&] {
-      sharding::shard_node_parts its{{parts_.self, since_}, own.disk->boot(), own.setup(), root.options, root.where,
-                                     root.on_fatal,         own.wrap_host};
-      made.actors = own.spawn(made.shards, std::move(its), std::move(root), known, levels);
-    });
+    parts_.runtime.spawn_for(process(), [&] { parts_.host ? spawn_host() : spawn_shards(); });
   } catch (...) {
     parts_.network.remove(parts_.self);
     made.storage->cut_power();
@@ -196,12 +205,12 @@ void stage_node::crash(bool loses_power) {
   kill(life_->actors.disk_worker);
   kill(life_->actors.applier);
   life_.reset();
-  if (parts_.shards)
+  if (parts_.shards || parts_.host)
     end_all_actors();
   if (loses_power)
     parts_.disk->lose_power(parts_.chance);
   else
-    parts_.shards.value().disk->end_process();
+    (parts_.host ? parts_.host->disk : parts_.shards.value().disk)->end_process();
 }
 
 bool stage_node::is_over() const {

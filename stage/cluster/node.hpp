@@ -32,6 +32,20 @@ struct stage_shard_parts {
   std::function<std::shared_ptr<state_machine>(group_id, const std::shared_ptr<sharding::host>&)> wrap_host;
 };
 
+/// What a host of groups needs besides.
+struct stage_host_parts {
+  struct actors {
+    peer_troupe root;
+    link_receiver inbox;
+    node_actor whole;
+  };
+
+  directory_disk* disk = nullptr; ///< The node's own.
+  delayed_storage::model_finder model_of;
+  /// Spawns the host's actors around group 0's peer. So the labs link a node without any of that.
+  std::function<actors(peer_parts root, const membership&, level_parts)> spawn;
+};
+
 /// What a node of the simulator is made of. Runtime, network and checker must outlive it.
 struct stage_node_parts {
   stage_runtime& runtime;
@@ -61,6 +75,8 @@ struct stage_node_parts {
   bool takes_batches = false;
   /// Tells its actors from those of another cluster's node with the same id.
   std::size_t cluster = 0;
+  /// With it, the peer is that of the catalog, and each start needs `known` members.
+  std::optional<stage_host_parts> host = {};
 };
 
 class stage_node {
@@ -75,7 +91,7 @@ public:
   /// Makes the actors, silent: they wait for `begin`.
   void make(const std::optional<membership>& known = {}, const level_parts& levels = {});
   void begin_playing();
-  /// The power goes. Without `loses_power`, only the process of a sharded node ends.
+  /// The power goes. Without `loses_power`, only the process of a node with many groups ends.
   void crash(bool loses_power = true);
 
   /// This life and all later ones get a link to a node that `members` did not name.
@@ -91,16 +107,14 @@ public:
   [[nodiscard]] process_id process() const { return {parts_.self, parts_.cluster}; }
   [[nodiscard]] const peer_options& options() const { return parts_.options; }
   [[nodiscard]] const peer_actor& peer() const { return life_->actors.peer; }
-  /// What links and operators send to: the shard actor, or else the peer.
-  [[nodiscard]] link_receiver inbox() const { return shards() != nullptr ? shards()->inbox() : link_receiver{peer()}; }
-  [[nodiscard]] node_actor handle() const {
-    return shards() != nullptr ? node_actor{shards()->handle()} : node_actor{peer()};
-  }
+  /// What links and operators send to: the node's switch, or else the peer.
+  [[nodiscard]] link_receiver inbox() const { return life_->inbox ? life_->inbox : link_receiver{peer()}; }
+  [[nodiscard]] node_actor handle() const { return life_->whole ? life_->whole : node_actor{peer()}; }
   /// Null unless the node is alive and sharded.
   [[nodiscard]] const sharding::shard_node* shards() const {
     return life_ && life_->shards ? &*life_->shards : nullptr;
   }
-  /// The links of this life, which a shard actor gets with the members. Empty unless the node is sharded.
+  /// The links of this life, which a switch gets with the members. Empty unless the node has many groups.
   [[nodiscard]] const std::map<peer_id, raft_actor>& links_of_shards() const { return life_->links_of_shards; }
   /// The `group_member::since` of a sharded node's last start.
   [[nodiscard]] std::uint64_t since() const { return since_; }
@@ -128,9 +142,11 @@ private:
     std::shared_ptr<delayed_storage> storage;
     std::optional<sharding::shard_node> shards = {};
     std::map<peer_id, raft_actor> links_of_shards = {};
+    link_receiver inbox = {};
+    node_actor whole = {};
   };
 
-  void make_sharded(peer_parts root, const membership& known, const level_parts& levels, life& made);
+  void make_with_switch(peer_parts root, const membership& known, const level_parts& levels, life& made);
   [[nodiscard]] std::shared_ptr<storage> open_replica(group_id group, std::unique_ptr<two_step_storage> log,
                                                       bool is_new);
   void end_all_actors();

@@ -64,7 +64,10 @@ protected:
       : ids_{ids_up_to(servers)}, place_{place},
         chance_{seed * 1000003 + static_cast<std::uint64_t>(servers) + (std::uint64_t{place} << 40)},
         shared_runtime_{seeded(std::move(runtime))} {
-    network_.watch([this](const peer_message& message) { checker_.leaves(message); });
+    network_.watch([this](const peer_message& message) {
+      if (about(message).group == group_id{})
+        checker_.leaves(message);
+    });
   }
   ~scripted_group() = default;
 

@@ -97,7 +97,7 @@ void scripted_links::invite(peer_id id, const membership& members, std::string t
 void scripted_links::note_committed(const membership& members) {
   if (members.version > committed_.version)
     committed_ = members;
-  else if (members.version == committed_.version && members != committed_)
+  else if (members.version == committed_.version && members.version > 0 && members != committed_)
     group_.judge().fail("two configurations are committed as version " + text(members.version));
 }
 

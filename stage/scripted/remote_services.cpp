@@ -1,5 +1,7 @@
 #include "stage/scripted/remote_services.hpp"
 
+#include "messages/text.hpp"
+
 #include <algorithm>
 
 namespace troupe {
@@ -31,9 +33,11 @@ caf::actor remote_services::handle_of(const std::string& cluster, peer_id id) {
   if (!handle)
     handle = make_proxy([this, cluster, id] {
       const auto* hosts = find(cluster);
+      const auto name = "peer " + text(id) + " of a cluster \"" + cluster + '"';
       if (hosts == nullptr || id > hosts->ids().back())
-        return receiver{};
-      return receiver{{id, hosts->place()}, caf::actor_cast<caf::strong_actor_ptr>(hosts->service_of(id))};
+        return receiver{{}, nullptr, "the world has no " + name};
+      const auto service = caf::actor_cast<caf::strong_actor_ptr>(hosts->service_of(id));
+      return receiver{{id, hosts->place()}, service, service ? "" : name + " runs no service"};
     });
   return caf::actor_cast<caf::actor>(handle);
 }
@@ -65,7 +69,7 @@ void remote_services::carry(caf::mailbox_element& element, const locator& locate
   runtime_.at(*arrival,
               [this, locate, back = proxy_of({*from, element.sender}), id = element.mid,
                content = seam::take_content(element)]() mutable {
-                const auto [process, actor] = locate();
+                const auto [process, actor, why_missing] = locate();
                 if (is_cut_off(process))
                   return;
                 if (actor)
@@ -73,7 +77,7 @@ void remote_services::carry(caf::mailbox_element& element, const locator& locate
                 else if (back && id.is_request())
                   back->get()->enqueue(
                       seam::make_element(nullptr, id.response_id(),
-                                         caf::make_message(caf::make_error(caf::sec::request_receiver_down))),
+                                         caf::make_message(caf::make_error(caf::sec::request_receiver_down, why_missing))),
                       nullptr);
               });
 }

@@ -31,6 +31,7 @@ private:
   struct receiver {
     process_id process;
     caf::strong_actor_ptr actor;
+    std::string why_missing = {};
   };
   using locator = std::function<receiver()>;
 

@@ -24,6 +24,10 @@ scripted_options validated(scripted_options given) {
   return given;
 }
 
+void require_factory(const scripted_hosts::factory& given) {
+  require_argument(std::visit([](const auto& each) { return bool{each}; }, given), "the factory is empty");
+}
+
 change_result change_result_in(const caf::message& reply) {
   return reply.get_as<change_outcome>(0).result;
 }
@@ -139,8 +143,9 @@ scripted_cluster::scripted_cluster(service_factory factory, const scripted_optio
     : scripted_cluster{options, std::move(factory)} {}
 
 scripted_cluster::scripted_cluster(const scripted_options& options, program factory) {
+  require_factory(factory);
   auto own = validated(options);
-  stage_ = (own.world != nullptr ? *own.world : scripted_world{own.seed}).stage_;
+  stage_ = own.world != nullptr ? own.world->stage_ : scripted_world{own.seed}.stage_;
   if (own.world != nullptr) {
     require_argument(!own.name.empty(), "a cluster in a world needs a `name`");
     require_argument(stage_->services().find(own.name) == nullptr, "the world has a cluster " + own.name + " already");
@@ -274,6 +279,7 @@ void scripted_cluster::restart(peer_id id) {
 }
 
 void scripted_cluster::restart_with(peer_id id, program factory) {
+  require_factory(factory);
   impl_->run([&] { impl_->set_program(id, std::move(factory)); });
   restart(id);
 }

@@ -104,7 +104,12 @@ caf::actor scripted_world::spawn(const std::function<caf::actor(caf::actor_syste
       [&] {
         made = factory(stage_->runtime().system());
         require_event_based(made, "actor");
-        stage_->runtime().adopt(caf::actor_cast<caf::strong_actor_ptr>(made));
+        auto& runtime = stage_->runtime();
+        runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(made));
+        made->attach_functor([&runtime](const caf::error& reason) {
+          if (seam::is_of_exception(reason))
+            runtime.judge().fail("an actor of `spawn` has ended with an exception");
+        });
       },
       nullptr);
   return made;

@@ -36,6 +36,7 @@ troupe_example_builds(locks)
 troupe_example_builds(sqlite)
 troupe_example_builds(failover_test)
 troupe_example_builds(kv_service)
+troupe_example_builds(rooms)
 troupe_example_builds(sharded_kv)
 
 add_test(NAME "installed: the sharded service is linearizable in a world of four clusters"

@@ -8,16 +8,26 @@ PORT_LOCKS = os.open(f"/tmp/troupe-test-ports-{os.getuid()}", os.O_RDWR | os.O_C
 own_ports = set()
 
 
-def free_port():
-    """Reserves a port as tests/support/free_ports.hpp does."""
+def reserve(port):
+    """Reserves a port as tests/support/free_ports.hpp does. Returns whether it was free."""
+    try:
+        fcntl.lockf(PORT_LOCKS, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
+        with socket.socket() as probe:
+            probe.bind(("127.0.0.1", port))
+    except OSError:
+        return False
+    is_new = port not in own_ports
+    own_ports.add(port)
+    return is_new
+
+
+def free_ports_in_a_row(count):
+    """Returns the first of them."""
     while True:
-        port = random.SystemRandom().randint(7300, 9800)
-        try:
-            fcntl.lockf(PORT_LOCKS, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
-            with socket.socket() as probe:
-                probe.bind(("127.0.0.1", port))
-        except OSError:
-            continue
-        if port not in own_ports:
-            own_ports.add(port)
-            return port
+        first = random.SystemRandom().randint(7300, 9801 - count)
+        if all(reserve(port) for port in range(first, first + count)):
+            return first
+
+
+def free_port():
+    return free_ports_in_a_row(1)

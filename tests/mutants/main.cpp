@@ -18,6 +18,7 @@
 #include "tests/mutants/thin_follower.hpp"
 #include "tests/mutants/unawaited_replica.hpp"
 #include "tests/persistence/shared_log_story.hpp"
+#include "tests/scripted/group_story.hpp"
 #include "tests/scripted/handle_story.hpp"
 #include "tests/scripted/slow_counter.hpp"
 #include "tests/scripted/slow_services.hpp"
@@ -260,6 +261,15 @@ run_result play_with(mutant meant, std::uint64_t seed) {
   if (meant >= mutant::W9 && meant <= mutant::W14) {
     run_result result;
     result.violation = handle_story::play(seed);
+    return result;
+  }
+  if (meant >= mutant::X1 && meant <= mutant::X12) {
+    run_result result;
+    try {
+      static_cast<void>(group_story{seed}.play());
+    } catch (const story_failed& failure) {
+      result.violation = failure.what();
+    }
     return result;
   }
   if (needs_shared_log(meant)) {

@@ -131,6 +131,7 @@ TEST_CASE("A replaced disk gets a new service from the factory, and the leader's
 TEST_CASE("A scripted change or transfer reports what became of it") {
   replicated_cluster<sum_1> cluster;
   const auto first = cluster.leader(), other = follower_of(cluster);
+  CHECK(is_done(cluster.change_members({change_kind::promote, first})));
   CHECK(cluster.change_members({change_kind::add, other}).why.contains("is a member already"));
   CHECK(cluster.change_members({change_kind::remove, peer_id{7}}).why.contains("is no member"));
   CHECK(cluster.change_members({change_kind::replace, first}, first).why.contains("cannot replace itself"));

@@ -147,7 +147,10 @@ TEST_CASE_FIXTURE(two_clusters, "A world refuses mistakes, and goes on") {
   });
   world.advance(100ms);
   CHECK((failure && *failure == caf::sec::request_receiver_down));
+  CHECK(to_string(failure.value_or(caf::error{})).contains("has no peer 9"));
   CHECK(call("a") == "a!");
+  const auto thrower = [](caf::actor_system& system) { return system.spawn([] { throw std::runtime_error{"a bug"}; }); };
+  CHECK_THROWS_AS(world.spawn(thrower), cluster_failure);
 }
 
 TEST_CASE("A lone cluster has the run of a world of one, and a world's seed repeats its run") {

@@ -12,6 +12,7 @@
 #include "app/cli/recover/recovered_backup.hpp"
 #include "app/cli/recover/report.hpp"
 #include "app/cli/recover/sharded_recovery.hpp"
+#include "messages/host_name.hpp"
 #include "messages/log_offsets.hpp"
 #include "messages/shard_map.hpp"
 #include "persistence/errors.hpp"
@@ -191,6 +192,8 @@ exit_code run_recover(const recover_settings& settings) {
     } catch (const std::exception& failure) {
       return complain_of(each, failure);
     }
+  if (std::ranges::any_of(copies, [](const disk_copy& each) { return has_groups_in_name(each.cluster); }))
+    return refuse("these directories are of a group_host, which has no recovery; nothing was changed", exit_code::usage);
   const auto result = judge(copies);
   const bool is_sharded = std::ranges::any_of(copies, [&](const disk_copy& each) {
     return shards_in_name(each.cluster) != 0 || files->exists(each.directory + "/groups/list");

@@ -1,0 +1,577 @@
+// The keeper of a host. It matches the list with the catalog, makes and ends peers, and calls group 0.
+#include "actors/answering.hpp"
+#include "actors/groups/catalog_calls.hpp"
+#include "actors/groups/group_change.hpp"
+#include "actors/groups/host_node.hpp"
+#include "actors/groups/kind_levels.hpp"
+#include "actors/groups/list_plan.hpp"
+#include "actors/log_quotes.hpp"
+#include "actors/logging.hpp"
+#include "actors/placement.hpp"
+#include "actors/port/port.hpp"
+#include "actors/support/log_throttle.hpp"
+#include "messages/library_names.hpp"
+#include "messages/mutant_names.hpp"
+#include "messages/text.hpp"
+#include "persistence/errors.hpp"
+
+#include <optional>
+#include <set>
+#include <unordered_map>
+
+namespace troupe::groups {
+
+namespace {
+
+/// After a full disk or a refused call, the keeper tries again so often.
+constexpr auto keeper_retries_every = std::chrono::milliseconds{250};
+
+/// A replica from `open_group` to the end of its peer.
+struct kept_replica {
+  listed_replica listed;          ///< Its members follow the catalog and the peer.
+  std::uint64_t opening = 0;      ///< Counts this start's peers.
+  open_group program;             ///< Until the peer is made.
+  caf::response_promise asker;    ///< Likewise.
+  bool has_machine = false;
+  peer_actor peer = {};
+  std::optional<std::string> failure = {};
+};
+
+class host_keeper final : public on_loop<caf::event_based_actor> {
+public:
+  host_keeper(caf::actor_config& config, host_parts parts, shared_disk disk, caf::actor its_switch)
+      : on_loop{config}, parts_{std::move(parts)}, disk_{std::move(disk)}, switch_{std::move(its_switch)},
+        plan_{parts_.self, parts_.session.disk}, levels_{parts_.self, parts_.session.disk, parts_.session.boot} {}
+
+  caf::behavior make_behavior() override {
+    set_down_handler([this](const caf::down_msg& m) { note_end(m.source); });
+    report_list();
+    return {[this](catalog_update& m) { note_update(m); },
+            [this](const catalog_replied& m) {
+              calls_.note_reply(m.number, m.result);
+              request_end_of_turn();
+            },
+            [this](const ask_catalog& m) { return call_for_program(m); },
+            [this](open_group& m) { return open(std::move(m), make_response_promise()); },
+            [this](const replica_opened& m) { start_peer(m); },
+            [this](const replica_failed& m) { note_failure(m); },
+            [this](const members_learned& m) { note_members(m); },
+            [this](const store_promise& m) { note_promise(m); },
+            [this](const link_sighting& m) { note_sighting(m); },
+            [this](const change_group& m) { return change_members(m); },
+            [this](const check_leaving& m) { return check_host(m.host); },
+            [this](const watch_groups& m) { add_listener(m.listener); },
+            [this](deadline_due) {
+              is_retry_due_ = is_resting_ = false;
+              request_end_of_turn();
+            },
+            [this](const host_attached& m) {
+              monitor(root_ = m.root);
+              port_ = m.other;
+            },
+            [this](stop_peer) { stop(); }};
+  }
+
+  void on_end() override {
+    close_disk(disk_);
+    replicas_.clear();
+    listeners_.clear();
+    promises_.clear();
+    calls_ = {};
+    parts_ = {};
+    disk_ = {};
+    root_ = nullptr;
+    switch_ = port_ = nullptr;
+  }
+
+private:
+  [[nodiscard]] const host_list_content& listed() const { return parts_.list->content(); }
+
+  // -- the catalog and the list --------------------------------------------------------------------------------------
+
+  void note_update(catalog_update& update) {
+    if (update.loaded) {
+      catalog_ = std::move(*update.loaded);
+      for (const auto& [id, replica] : listed().replicas)
+        plan_.note_change(id);
+      for (const auto& [id, entry] : catalog_.groups())
+        note_entry(id);
+      for (const auto& [kind, supported] : levels_.supported())
+        changed_kinds_.insert(kind);
+    }
+    for (const auto& [index, command] : update.commands) {
+      const auto [answer, kind] = catalog_.apply(index, command);
+      if (answer.group != group_id{})
+        note_entry(answer.group);
+      if (!kind.empty())
+        changed_kinds_.insert(kind);
+    }
+    request_end_of_turn();
+  }
+
+  void note_entry(group_id id) {
+    plan_.note_change(id);
+    if (const auto* entry = catalog_.find(id); entry != nullptr && adopt(id, entry->members))
+      send(switch_, members_learned{id, entry->members});
+  }
+
+  // All that has arrived in one turn shares the list's syncs.
+  void end_turn() override {
+    if (is_stopping_)
+      return;
+    if (!is_resting_ || fault_ == disk_fault::none)
+      write_list();
+    if (fault_ == disk_fault::none && list_plan::is_current(catalog_, listed()))
+      followed_version_ = catalog_.version();
+    calls_.step(followed_version_, clock().now());
+    for (const auto& kind : std::exchange(changed_kinds_, {}))
+      report_levels_of(kind);
+    if (!is_resting_ && list_plan::is_current(catalog_, listed()))
+      inform_catalog();
+    if ((is_resting_ || calls_.has_replied()) && !std::exchange(is_retry_due_, true))
+      delayed_send(this, keeper_retries_every, deadline_due{});
+  }
+
+  // Removals go first, because they free the space that the rest may need.
+  void write_list() {
+    auto fault = disk_fault::none;
+    try {
+      auto [gone, arrived] = plan_.step(catalog_, listed());
+      unlist(gone);
+      list(std::move(arrived));
+    } catch (const io_error& failure) {
+      if (!failure.can_wait())
+        return fail_host(failure.what());
+      if (const auto times = logged_.times("full", clock().now()); times > 0)
+        logs().warn("event=groups_not_listed times={} why={}", times, in_log_quotes(failure.what()));
+      fault = failure.fault();
+      is_resting_ = true;
+    } catch (const std::exception& failure) {
+      return fail_host(failure.what());
+    }
+    if (std::exchange(fault_, fault) != fault)
+      report_list();
+  }
+
+  void unlist(const std::map<group_id, group_left::reason>& gone) {
+    if (gone.empty())
+      return;
+    host_list_change change{{catalog_.version()}};
+    std::vector<group_left> notices;
+    for (const auto& [id, why] : gone) {
+      const auto& replica = listed().replicas.at(id);
+      change.removed.push_back(id);
+      notices.push_back({id, replica.kind, replica.name, why,
+                         why == group_left::reason::deleted ? "the group is deleted" : "this host is no member any more"});
+    }
+    parts_.list->write(change);
+    for (const auto& each : notices) {
+      if (const auto found = replicas_.find(each.id); found == replicas_.end())
+        send(disk_.persister, forget_replica{each.id});
+      else if (found->second.peer)
+        send(found->second.peer, stop_peer{});
+      logs().info("event=replica_deleted group={}", each.id.value());
+      notify(each);
+    }
+    report_list();
+  }
+
+  void list(std::map<group_id, listed_replica> arrived) {
+    host_list_change change{{arrived.empty() ? 0 : catalog_.version(), std::move(arrived)}};
+    for (const auto& [kind, promise] : promises_)
+      if (!covers(promise_for(kind, listed().promises), promise.level))
+        change.added.promises[kind] = higher_of(change.added.promises[kind], promise.level);
+    if (!change.added.replicas.empty() || !change.added.promises.empty()) {
+      parts_.list->write(change);
+      report_list();
+    }
+    for (const auto& [kind, promise] : std::exchange(promises_, {}))
+      send(promise.peer, level_promised{promise.level});
+    for (const auto& [id, replica] : change.added.replicas) {
+      logs().info("event=replica_created group={} name={}", id.value(), in_log_quotes(replica.name));
+      notify(group_arrived{id, replica.kind, replica.name});
+    }
+  }
+
+  void report_list() { send(switch_, list_report{listed().replicas.size(), fault_}); }
+
+  void fail_host(const std::string& why) {
+    parts_.on_fatal(why);
+    stop();
+  }
+
+  /// Copies members and promises into the catalog. One round is under way at a time.
+  void inform_catalog() {
+    if (informing_ > 0)
+      return;
+    auto commands = levels_.publications(catalog_, listed().promises);
+    std::erase_if(unrecorded_, [&](const auto& each) {
+      const auto* entry = catalog_.find(each.first);
+      const bool is_newer = entry != nullptr && entry->members.version < each.second.version;
+      if (is_newer)
+        commands.push_back(catalog::record_members(each.first, each.second));
+      return !is_newer;
+    });
+    informing_ = commands.size();
+    for (auto& each : commands)
+      call_catalog(operation::command, std::move(each), [this](const catalog_calls::result& result) {
+        --informing_;
+        is_resting_ = is_resting_ || !result;
+      });
+  }
+
+  void call_catalog(operation what, std::string content, catalog_calls::continuation then) {
+    if (is_stopping_)
+      return then(std::unexpected{refusal::stopped});
+    const auto number = calls_.add(std::move(then), clock().now() + parts_.options.client_deadline);
+    const auto reply = [self = caf::actor_cast<caf::weak_actor_ptr>(this), number](outcome result) {
+      if (const auto keeper = self.lock())
+        caf::anon_send(caf::actor_cast<caf::actor>(keeper), catalog_replied{number, std::move(result)});
+    };
+    send(port_, call{what, std::move(content), std::make_shared<awaited_outcome>(reply)});
+  }
+
+  // -- the program's calls -------------------------------------------------------------------------------------------
+
+  void add_listener(const group_listener& listener) {
+    monitor(listeners_.emplace_back(listener));
+    for (const auto& [id, replica] : listed().replicas)
+      send(listener, group_arrived{id, replica.kind, replica.name});
+  }
+
+  void notify(const auto& notice) {
+    for (const auto& each : listeners_)
+      send(each, notice);
+  }
+
+  [[nodiscard]] static group_result result_of(refusal why) {
+    const bool is_certain = why != refusal::uncertain;
+    return {is_certain ? change_result::kind::not_done : change_result::kind::unknown,
+            "the catalog has not replied: " + std::string{in_words(why)}};
+  }
+
+  [[nodiscard]] group_result result_of(group_id id) const {
+    const auto* entry = catalog_.find(id);
+    return entry != nullptr ? group_result{change_result::kind::done, {}, id, entry->kind, entry->members.ids().members()}
+                            : group_result{change_result::kind::done, {}, id};
+  }
+
+  caf::response_promise call_for_program(const ask_catalog& asked) {
+    auto asker = make_response_promise();
+    std::visit([&](const auto& what) { ask(what, [asker](group_result m) mutable { asker.deliver(std::move(m)); }); },
+               asked.what);
+    return asker;
+  }
+
+  using result_handler = std::function<void(group_result)>;
+
+  void command_catalog(std::string command, const result_handler& then) {
+    call_catalog(operation::command, std::move(command), [this, then](const catalog_calls::result& result) {
+      then(!result                        ? result_of(result.error())
+               : result->why_not.empty() ? result_of(result->group)
+                                          : group_result{change_result::kind::not_done, result->why_not});
+    });
+  }
+
+  // A host that has just started, or is being founded, may not know the hosts yet. A read waits for that.
+  void ask(const group_spec& spec, const result_handler& then, bool has_read = false) {
+    if (auto why = why_not_named(spec.kind, spec.name); !why.empty())
+      return then({change_result::kind::not_done, std::move(why)});
+    const auto founders = founders_of(spec, hosts_);
+    if (founders)
+      command_catalog(catalog::create({spec.kind, spec.name, *founders}), then);
+    else if (has_read)
+      then({change_result::kind::not_done, founders.error()});
+    else
+      call_catalog(operation::query, {}, [this, spec, then](const catalog_calls::result& result) {
+        result ? ask(spec, then, true) : then({change_result::kind::not_done, result_of(result.error()).why});
+      });
+  }
+
+  void ask(group_id id, const result_handler& then) { command_catalog(catalog::remove(id), then); }
+
+  void ask(const std::string& name, const result_handler& then) {
+    call_catalog(operation::query, {}, [this, name, then](const catalog_calls::result& result) {
+      const auto* id = catalog_.find(name);
+      then(!result             ? group_result{change_result::kind::unknown, result_of(result.error()).why}
+               : id != nullptr ? result_of(*id)
+                               : group_result{change_result::kind::not_done, "there is no group of that name"});
+    });
+  }
+
+  caf::response_promise check_host(peer_id host) {
+    auto asker = make_response_promise();
+    call_catalog(operation::query, {}, [this, asker, host](const catalog_calls::result& result) mutable {
+      asker.deliver(result ? why_host_stays(catalog_, hosts_, host) : result_of(result.error()).why);
+    });
+    return asker;
+  }
+
+  // This host may not have learned yet of a host that has just joined. A read waits for that.
+  caf::response_promise change_members(const change_group& asked) {
+    auto asker = make_response_promise();
+    if (asked.change.what != member_change::kind::add && asked.change.what != member_change::kind::replace)
+      request_change(asked, asker);
+    else
+      call_catalog(operation::query, {}, [this, asked, asker](const auto&) { request_change(asked, asker); });
+    return asker;
+  }
+
+  void request_change(const change_group& asked, caf::response_promise asker) {
+    const auto refuse = [&](std::string why) {
+      asker.deliver(change_outcome{{change_result::kind::not_done, std::move(why)}});
+    };
+    const auto found = replicas_.find(asked.id);
+    if (found == replicas_.end() || !found->second.peer || is_stopping_)
+      return refuse("the group does not run at this host; ask another member");
+    const auto change = request_for(asked.change, hosts_);
+    if (!change)
+      return refuse(change.error());
+    const auto& kind = found->second.listed.kind;
+    if (auto why = why_too_old(catalog_, *change, kind, promise_for(kind, listed().promises)); !why.empty())
+      return refuse(std::move(why));
+    asker.delegate(untyped(found->second.peer), *change);
+  }
+
+  // -- peers ---------------------------------------------------------------------------------------------------------
+
+  caf::response_promise open(open_group program, caf::response_promise asker) {
+    const auto id = program.id;
+    const auto refuse = [&](const auto& failure) {
+      auto own = asker;
+      own.deliver(group_opened{{}, 0, std::make_exception_ptr(failure)});
+      return asker;
+    };
+    if (is_stopping_)
+      return refuse(std::runtime_error{"the group_host has stopped"});
+    if (!listed().replicas.contains(id))
+      return refuse(no_such_group{"this host has no replica of group " + text(id)});
+    if (const auto former = replicas_.find(id); former != replicas_.end()) {
+      const std::runtime_error is_made{"group " + text(id) + " is made already; destroy its former owner first"};
+      if (!former->second.peer)
+        return refuse(is_made);
+      // The program may have learned of that peer's end before this actor.
+      request(former->second.peer, caf::infinite, ask_state{})
+          .then([asker, is_made](const peer_state&) mutable {
+                  asker.deliver(group_opened{{}, 0, std::make_exception_ptr(is_made)});
+                },
+                [this, asker, program, peer = former->second.peer.address()](const caf::error&) {
+                  note_end(peer);
+                  open(program, asker);
+                });
+      return asker;
+    }
+    const auto tail_bytes = program.options.limits.log_window_bytes;
+    const bool has_machine = program.machine != nullptr;
+    replicas_.emplace(id, kept_replica{listed().replicas.at(id), ++openings_, std::move(program), asker, has_machine});
+    if (const auto* entry = catalog_.find(id); entry != nullptr && entry->members.find(parts_.self) != nullptr)
+      adopt(id, entry->members);
+    send(disk_.persister, open_replica{id, std::min(tail_bytes, std::size_t{1} << 20)});
+    return asker;
+  }
+
+  void start_peer(const replica_opened& opened) {
+    const auto id = opened.group;
+    auto& replica = replicas_.at(id);
+    try {
+      if (is_stopping_)
+        throw std::runtime_error{"the group_host has stopped"};
+      if (!listed().replicas.contains(id))
+        throw no_such_group{"this host has no replica of group " + text(id)};
+      if (!opened.trouble.empty())
+        throw std::runtime_error{with_library_names(opened.trouble)};
+      replica.peer = make_replica(id, replica, opened.found);
+    } catch (...) {
+      if (opened.trouble.empty())
+        send(disk_.persister, release_log{id});
+      replica.asker.deliver(group_opened{{}, 0, std::current_exception()});
+      replica.failure = current_exception_text();
+      return end_replica(id);
+    }
+    groups_of_peers_[replica.peer.id()] = id;
+    monitor(replica.peer);
+    report_levels(replica);
+    const bool is_new = opened.found->log.vote.current_term == term_number{};
+    send(switch_, replica_started{id, replica.listed.name, replica.peer, replica.listed.members, is_new});
+    std::exchange(replica.asker, {}).deliver(group_opened{replica.peer, parts_.session.start + replica.opening});
+    request_end_of_turn();
+  }
+
+  [[nodiscard]] peer_actor make_replica(group_id id, kept_replica& replica, std::shared_ptr<recovered_replica> found) {
+    auto program = std::exchange(replica.program, {});
+    const auto& kind = replica.listed.kind;
+    level_parts levels{.is_paced = true, .recovered = std::move(found)};
+    const auto promised = promise_for(kind, listed().promises);
+    if (program.machine && !covers(program.supported, promised) && !TROUPE_MUTANT(older_program_takes_kind))
+      throw std::runtime_error{"the kind \"" + kind + "\" " + unsupported_level(promised, program.supported)};
+    if (parts_.check_kind)
+      parts_.check_kind(kind, program.machine.get(), version_in(promised));
+    if (program.machine) {
+      levels.options = {.own = {program.supported, promised}, .wanted = program.supported};
+      levels.promises = caf::actor_cast<promise_keeper>(this);
+      // A peer that is made again numbers its commands anew, so it needs a later session.
+      const auto [disk, boot, start] = parts_.session;
+      levels.session = {disk, boot << 32 | (TROUPE_MUTANT(remade_group_keeps_session) ? 0 : replica.opening), start};
+    }
+    peer_parts peer{.self = parts_.self, .group = id, .members = {}, .options = std::move(program.options),
+                    .others = {}, .store = {}, .disk = disk_, .machine = program.machine, .service = {},
+                    .where = parts_.where, .on_fatal = {}};
+    peer.options.seed = parts_.options.seed + replica.opening * 0x9e3779b97f4a7c15;
+    if (program.takes_batches)
+      peer.batch_service = caf::actor_cast<batch_service_actor>(program.service);
+    else
+      peer.service = caf::actor_cast<service_actor>(program.service);
+    peer.on_fatal = [self = address(), id, opening = replica.opening](const std::string& why) {
+      caf::anon_send(caf::actor_cast<caf::actor>(self), replica_failed{id, opening, why});
+    };
+    auto made = make_peer(system(), std::move(peer), replica.listed.members, levels).peer;
+    if (program.machine)
+      levels_.note_supported(kind, program.supported);
+    return made;
+  }
+
+  // A peer reports its failure before it ends.
+  void note_failure(const replica_failed& failure) {
+    const auto found = replicas_.find(failure.id);
+    if (found == replicas_.end() || found->second.opening != failure.opening)
+      return;
+    found->second.failure = with_library_names(failure.why);
+    send(found->second.peer, stop_peer{});
+  }
+
+  void note_end(const caf::actor_addr& ended) {
+    std::erase_if(listeners_, [&](const auto& each) { return each.address() == ended; });
+    if (root_.address() == ended)
+      root_ = nullptr;
+    if (const auto group = groups_of_peers_.extract(ended.id()))
+      end_replica(group.mapped());
+    quit_if_stopped();
+  }
+
+  void end_replica(group_id id) {
+    const auto replica = std::move(replicas_.extract(id).mapped());
+    if (!listed().replicas.contains(id)) {
+      send(disk_.persister, forget_replica{id});
+    } else if (replica.failure && !is_stopping_) {
+      logs().error("event=group_failed group={} name={} why={}", id.value(), in_log_quotes(replica.listed.name),
+                   in_log_quotes(*replica.failure));
+      notify(group_left{id, replica.listed.kind, replica.listed.name, group_left::reason::failed, *replica.failure});
+      if (TROUPE_MUTANT(failed_replica_is_forgotten))
+        send(disk_.persister, forget_replica{id});
+    }
+    quit_if_stopped();
+  }
+
+  void stop() {
+    if (std::exchange(is_stopping_, true))
+      return;
+    calls_.close();
+    for (auto& [id, replica] : replicas_)
+      if (replica.peer)
+        send(replica.peer, stop_peer{});
+    monitor(disk_.persister);
+    set_down_handler([this](const caf::down_msg& m) {
+      // A disk that has failed answers no `open_replica`.
+      for (auto next = replicas_.begin(); m.source == disk_.persister.address() && next != replicas_.end();)
+        if (const auto& [id, replica] = *next++; !replica.peer)
+          start_peer({id, "the disk has failed", nullptr});
+      note_end(m.source);
+    });
+    quit_if_stopped();
+  }
+
+  void quit_if_stopped() {
+    if (is_stopping_ && replicas_.empty() && !root_)
+      quit();
+  }
+
+  // -- members and versions ------------------------------------------------------------------------------------------
+
+  void note_members(const members_learned& learned) {
+    if (learned.id == group_id{}) {
+      hosts_ = learned.members;
+      return;
+    }
+    adopt(learned.id, learned.members);
+    if (auto& known = unrecorded_[learned.id]; learned.members.version > known.version)
+      known = learned.members;
+    request_end_of_turn();
+  }
+
+  /// Returns whether a replica here has taken these members as newer. A peer is made with members that name it.
+  bool adopt(group_id id, const membership& members) {
+    const auto found = replicas_.find(id);
+    if (found == replicas_.end() || members.version <= found->second.listed.members.version
+        || (!found->second.peer && !members.has(parts_.self, parts_.session.disk)))
+      return false;
+    found->second.listed.members = members;
+    report_levels(found->second);
+    return true;
+  }
+
+  void note_promise(const store_promise& promise) {
+    if (const auto group = groups_of_peers_.find(promise.peer.id()); group != groups_of_peers_.end()) {
+      promises_.emplace_back(replicas_.at(group->second).listed.kind, promise);
+      request_end_of_turn();
+    }
+  }
+
+  void note_sighting(const link_sighting& seen) {
+    const auto* host = hosts_.find(seen.peer);
+    if (!levels_.note(seen) || host == nullptr)
+      return;
+    for (const auto& [kind, supported] : levels_.supported())
+      if (levels_.is_upgrading(catalog_, kind, *host))
+        changed_kinds_.insert(kind);
+    request_end_of_turn();
+  }
+
+  void report_levels_of(const std::string& kind) {
+    for (const auto& [id, replica] : replicas_)
+      if (replica.listed.kind == kind)
+        report_levels(replica);
+  }
+
+  void report_levels(const kept_replica& replica) {
+    if (replica.peer && replica.has_machine)
+      for (const auto& each : levels_.reports(catalog_, replica.listed.kind, replica.listed.members))
+        send(replica.peer, each);
+  }
+
+  host_parts parts_;
+  shared_disk disk_;
+  caf::actor switch_;
+  peer_actor root_;
+  caf::actor port_;
+  std::vector<group_listener> listeners_;
+  bool is_stopping_ = false;
+
+  catalog catalog_;
+  membership hosts_;
+  list_plan plan_;
+  catalog_calls calls_;
+  std::uint64_t followed_version_ = 0;  ///< Of the last catalog that the list has matched.
+  disk_fault fault_ = disk_fault::none; ///< Why the list's last write has failed.
+  log_throttle logged_;
+  bool is_resting_ = false; ///< A write or a call has failed, and waits for the timer.
+  bool is_retry_due_ = false;
+  std::map<group_id, membership> unrecorded_;
+  std::size_t informing_ = 0; ///< Calls of `inform_catalog` that are under way.
+
+  std::map<group_id, kept_replica> replicas_;
+  std::unordered_map<caf::actor_id, group_id> groups_of_peers_; ///< Looked up only.
+  std::uint64_t openings_ = 0;
+
+  kind_levels levels_;
+  std::vector<std::pair<std::string, store_promise>> promises_; ///< Not durable yet, with their kinds.
+  std::set<std::string> changed_kinds_;
+};
+
+} // namespace
+
+caf::actor spawn_host_keeper(caf::actor_system& system, const host_parts& parts, const shared_disk& disk,
+                             const caf::actor& its_switch) {
+  return spawn_at<host_keeper, caf::actor>(system, parts.where.archivist, parts, disk, its_switch);
+}
+
+} // namespace troupe::groups

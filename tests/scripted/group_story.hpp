@@ -1,0 +1,615 @@
+/// \file
+/// Four hosts make, move and delete groups under faults. The catalog, the keeper and the switch are the real ones.
+/// Each group has a safety checker, with a model of each of its replicas.
+#pragma once
+
+#include "actors/groups/host_node.hpp"
+#include "actors/groups/kind_levels.hpp"
+#include "actors/loop/calling_thread.hpp"
+#include "actors/port/port.hpp"
+#include "actors/tls/secrets.hpp"
+#include "messages/numbers.hpp"
+#include "messages/text.hpp"
+#include "persistence/replica_directory.hpp"
+#include "stage/engine/log_listener.hpp"
+#include "stage/network/links.hpp"
+#include "stage/scripted/links.hpp"
+#include "stage/shards/observed_machine.hpp"
+
+#include <algorithm>
+#include <cstdlib>
+#include <iostream>
+#include <map>
+#include <set>
+#include <string>
+
+namespace troupe {
+
+/// Keeps the number of each command, and replies with it.
+class numbers_machine final : public state_machine {
+public:
+  numbers_machine(program_version highest, std::function<void(const command&)> on_command)
+      : highest_{highest}, on_command_{std::move(on_command)} {}
+
+  std::size_t apply(std::span<const command> commands, answer_list& answers) override {
+    for (const auto& each : commands) {
+      if (is_broken)
+        throw std::runtime_error{"a bug of the program"};
+      on_command_(each);
+      answers.add(text(numbers.emplace_back(number_reader{each.content}.next())));
+      version = each.version;
+    }
+    return commands.size();
+  }
+  void query(std::string_view /*content*/, answer_list& answers) override { answers.add({}); }
+  std::unique_ptr<state_view> save() override {
+    std::string bytes;
+    for (const auto each : numbers)
+      put_numbers(bytes, each);
+    return view_of(bytes);
+  }
+  void load(chunk_source& chunks) override {
+    const auto bytes = read_all(chunks);
+    numbers.clear();
+    for (number_reader in{bytes}; !in.complete();)
+      numbers.push_back(in.next());
+  }
+  [[nodiscard]] program_version highest_program_version() const override { return highest_; }
+
+  std::vector<std::uint64_t> numbers;
+  program_version version = 1; ///< Of the last command.
+  bool is_broken = false;
+
+private:
+  program_version highest_;
+  std::function<void(const command&)> on_command_;
+};
+
+class group_story : public scripted_group<packet_network> {
+public:
+  /// What the run has come to.
+  struct tally {
+    std::size_t answered = 0;
+    std::size_t deleted = 0;
+    std::size_t moved = 0;
+    std::size_t failed = 0;
+    std::size_t new_disks = 0;
+    std::size_t kept_hosts = 0; ///< Replacements that were refused for a group's majority.
+    std::size_t older_programs = 0;
+  };
+
+  explicit group_story(std::uint64_t seed, std::size_t names = 6)
+      : scripted_group{seed, 4}, names_{names}, hosts_(ids_.size()) {
+    options_.snapshots = {.log_entries = 5 + chance_.below(40), .trailing_entries = 2};
+    options_.client_deadline = std::chrono::seconds{2};
+    for (const auto id : ids_)
+      add_host(id);
+    watch_frames();
+    connect_all();
+    links_.wake();
+    for (const auto id : ids_)
+      make_host(id);
+    links_.found();
+    for (const auto id : ids_)
+      begin_host(id);
+  }
+  ~group_story() {
+    runtime_.before_message = nullptr;
+    links_.close();
+    for (const auto id : ids_)
+      crash(id, true);
+    shut_down();
+  }
+
+  const tally& play() {
+    for (int round = 0; round < 3; ++round) {
+      for (int step = 0; step < 70; ++step) {
+        chance_.chance(30) ? cause_fault() : operate();
+        submit_some();
+        sleep(std::chrono::microseconds{chance_.below(chance_.chance(60) ? 8'000 : 900'000)});
+      }
+      heal();
+      if (round < 2)
+        replace_disk(any_host());
+    }
+    check_end();
+    return tally_;
+  }
+
+  /// All groups need an election at once: after a start, and after a host's death. Returns the most at one host.
+  std::size_t play_elections() {
+    const auto began = [&](std::size_t group) { return peer_id{1 + group % 4}; };
+    for (std::size_t name = 0; name < names_; ++name)
+      create(began(name), name, {peer_id{1}, peer_id{2}, peer_id{3}});
+    await_leaders(std::chrono::seconds{10});
+    for (const auto id : ids_)
+      crash(id, true);
+    for (const auto id : ids_)
+      start(id);
+    await_leaders(std::chrono::seconds{3});
+    std::map<peer_id, std::set<group_id>> campaigns;
+    std::size_t most = 0;
+    network_.on_sent = [&](std::uint64_t, const peer_message& message) {
+      const auto& [group, from, to, term] = about(message);
+      if (std::holds_alternative<request_vote>(message))
+        campaigns[from].insert(group);
+      else if (std::holds_alternative<append_entries>(message))
+        for (auto& [id, open] : campaigns)
+          open.erase(group);
+      most = std::max(most, campaigns[from].size());
+    };
+    kill(peer_id{1});
+    sleep(std::chrono::milliseconds{2});
+    await_leaders(options_.times.election_timeout_min / 2);
+    network_.on_sent = nullptr;
+    return most;
+  }
+
+private:
+  struct replica {
+    peer_actor peer;
+    node_port_actor port;
+    std::shared_ptr<numbers_machine> machine;
+  };
+  struct host {
+    directory_disk* disk = nullptr;
+    std::shared_ptr<host_list> list;
+    program_version version = 1; ///< Of its program.
+    std::uint64_t life = 0;
+    caf::actor keeper;
+    std::set<group_id> listed;
+    std::map<group_id, replica> made;
+  };
+  struct watched_group {
+    std::unique_ptr<safety_checker> checker;
+    std::map<peer_id, uuid> disks = {}; ///< That each model stands for.
+    std::set<uuid> left = {};           ///< Disks that have unlisted their replica.
+    std::set<std::uint64_t> answered = {};
+  };
+
+  void expect(bool holds, const std::string& otherwise) {
+    if (!holds)
+      judge_.fail(otherwise);
+  }
+  host& at(peer_id id) { return hosts_[id.value() - 1]; }
+  stage_node& node_of(peer_id id) { return node(static_cast<int>(id.value()) - 1); }
+  peer_id any_host() { return ids_[chance_.below(ids_.size())]; }
+  static std::string name_of(group_id group, peer_id id) { return "group " + text(group) + " at host " + text(id); }
+
+  /// Sends a request from outside. `then` runs when no actor plays.
+  template <class Reply>
+  void ask(const auto& whom, auto request, std::function<void(const Reply&)> then = {}) {
+    runtime_.post_raw(caf::actor_cast<caf::strong_actor_ptr>(whom), caf::make_message(std::move(request)),
+                      [this, then](const caf::message& reply) {
+                        if (then && reply.match_elements<Reply>())
+                          runtime_.after({}, [then, copy = reply.get_as<Reply>(0)] { then(copy); });
+                      });
+  }
+  template <class Reply>
+  Reply await(const auto& whom, auto request) {
+    const auto reply = runtime_.post<Reply>(whom, std::move(request));
+    if (!runtime_.run_until(runtime_.now() + std::chrono::minutes{1}, [&] { return reply->has_value(); }))
+      throw story_failed{"a call has no reply after a minute"};
+    return **reply;
+  }
+
+  // -- hosts ---------------------------------------------------------------------------------------------------------
+
+  void add_host(peer_id id) {
+    auto disk = std::make_unique<directory_disk>(chance_.fork(), id, ids_, 8 << 10);
+    disk->list_groups = [this, id](file_system& files, const std::string& directory) {
+      at(id).list = std::make_shared<host_list>(files, directory, files.exists(directory + "/log"));
+      return at(id).list->groups();
+    };
+    at(id).disk = disk.get();
+    links_.add_node(*disk);
+    add_node(std::move(disk), [&](stage_node_parts& parts) {
+      parts.options = options_;
+      parts.host = {at(id).disk, std::bind_front(&group_story::model_of, this, id),
+                    std::bind_front(&group_story::spawn_host, this, id)};
+    });
+  }
+
+  stage_host_parts::actors spawn_host(peer_id id, peer_parts root, const membership& known, level_parts levels) {
+    groups::host_node made{runtime_.system(),
+                           {id, levels.session, root.options, root.where, root.on_fatal, std::move(at(id).list)}};
+    root.service = nullptr;
+    made.prepare(root, levels);
+    root.machine = std::make_shared<observed_machine>(
+        root.machine, [this, id, own = root.machine](const command& what, answer_list& answers) {
+          checker_.delivers(id, what.index, what.term, what.content);
+          if (what.index.value() > catalog_.version())
+            watch_catalog(what);
+          static_cast<void>(own->apply({&what, 1}, answers));
+        });
+    const auto actors = make_peer(runtime_.system(), std::move(root), known, levels);
+    made.attach(actors.peer);
+    at(id).keeper = made.keeper();
+    const auto listener = runtime_.system().spawn([this, id] {
+      return group_listener::behavior_type{[this, id](const group_arrived& m) { note_arrival(id, m.id); },
+                                           [this, id](const group_left& m) { note_leaving(id, m); }};
+    });
+    runtime_.tell(made.keeper(), groups::watch_groups{listener});
+    return {actors, made.inbox(), made.whole()};
+  }
+
+  void make_host(peer_id id) {
+    ++at(id).life;
+    links_.make_peer(id, groups::first_host_level);
+    node_of(id).begin_playing();
+  }
+  void begin_host(peer_id id) {
+    links_.note_start(id);
+    sights_.began(id);
+  }
+  void start(peer_id id) {
+    if (node_of(id).alive())
+      return;
+    at(id).disk->limit_to(std::nullopt);
+    make_host(id);
+    begin_host(id);
+  }
+  void crash(peer_id id, bool loses_power) {
+    if (!node_of(id).alive())
+      return;
+    node_of(id).crash(loses_power);
+    links_.note_crash(id);
+    at(id).keeper = nullptr;
+    at(id).listed.clear();
+    at(id).made.clear();
+  }
+  void kill(peer_id id) {
+    if (!node_of(id).alive())
+      return;
+    crash(id, false);
+    sights_.killed(id);
+  }
+
+  /// Runs `act` after a while, unless that host has ended by then.
+  void later(peer_id id, duration most, std::function<void()> act) {
+    runtime_.after(duration{chance_.below(static_cast<std::uint64_t>(most.count()))},
+                   [this, id, life = at(id).life, act = std::move(act)] {
+                     if (node_of(id).alive() && at(id).life == life)
+                       act();
+                   });
+  }
+
+  // -- the program of each host --------------------------------------------------------------------------------------
+
+  void note_arrival(peer_id id, group_id group) {
+    if (!node_of(id).alive())
+      return;
+    const auto& disk = at(id).disk->disk();
+    expect(!groups_.at(group).left.contains(disk), name_of(group, id) + " is made twice on one disk");
+    const auto listed = host_list::read(at(id).disk->files(), "data").replicas;
+    expect(!listed.contains(group) || listed.at(group).members.has(id, disk), name_of(group, id) + " is no member");
+    at(id).listed.insert(group);
+    later(id, std::chrono::milliseconds{chance_.chance(80) ? 1 : 700}, [this, id, group] { open(id, group); });
+  }
+
+  void note_leaving(peer_id id, const group_left& left) {
+    if (!node_of(id).alive())
+      return;
+    const auto gone = at(id).made.extract(left.id);
+    if (left.why != group_left::reason::failed) {
+      ++(left.why == group_left::reason::deleted ? tally_.deleted : tally_.moved);
+      groups_.at(left.id).left.insert(at(id).disk->disk());
+      at(id).listed.erase(left.id);
+    } else if (left.words.contains("needs program version 2") && at(id).version == 1) {
+      ++tally_.older_programs;
+    } else {
+      ++tally_.failed;
+      expect(left.words.contains("a bug of the program"), name_of(left.id, id) + " has failed: " + left.words);
+      later(id, std::chrono::seconds{1}, [this, id, group = left.id] { open(id, group); });
+    }
+  }
+
+  void open(peer_id id, group_id group) {
+    auto& checker = *groups_.at(group).checker;
+    const auto machine = std::make_shared<numbers_machine>(
+        at(id).version, [&checker, id](const command& m) { checker.delivers(id, m.index, m.term, m.content); });
+    const auto supported = with_version(groups::first_host_level, at(id).version);
+    const auto promised = groups::promise_for(kind, host_list::read(at(id).disk->files(), "data").promises);
+    checker.service_begins(id);
+    ask<groups::group_opened>(
+        at(id).keeper, groups::open_group{group, options_, machine, supported},
+        [=, this, life = at(id).life](const groups::group_opened& opened) {
+          if (!opened.peer || !node_of(id).alive() || at(id).life != life)
+            return;
+          expect(covers(supported, promised), name_of(group, id) + " runs an older version than its host has promised");
+          runtime_.spawn_for(id, [&] {
+            at(id).made[group] = {
+                opened.peer, spawn_port(runtime_.system(), placement::scheduled, opened.peer, {}, {.options = options_}),
+                machine};
+          });
+        });
+  }
+
+  // -- checks --------------------------------------------------------------------------------------------------------
+
+  std::shared_ptr<durable_model> model_of(peer_id id, group_id group) {
+    if (group == group_id{})
+      return checker_.disk_of(id);
+    auto& watched = groups_.at(group);
+    const auto model = watched.checker->disk_of(id);
+    if (const auto& disk = at(id).disk->disk(); std::exchange(watched.disks[id], disk) != disk) {
+      model->forgive();
+      watched.checker->replace_disk(id, disk);
+    }
+    return model;
+  }
+
+  void watch_catalog(const command& what) {
+    const auto before = catalog_;
+    const auto [answer, published_kind] = catalog_.apply(what.index, what.content);
+    const auto* entry = catalog_.find(answer.group);
+    if (const auto* former = before.find(answer.group); former != nullptr && entry != nullptr) {
+      expect(entry->members.version >= former->members.version, "the members of a group go back in the catalog");
+    } else if (entry != nullptr) {
+      expect(!groups_.contains(answer.group), "two groups have the id " + text(answer.group));
+      add_group(answer.group, entry->members);
+    }
+    for (const auto& each : hosts_)
+      if (const auto* published = catalog_.find(each.disk->disk(), published_kind))
+        expect(covers(groups::promise_for(kind, host_list::read(each.disk->files(), "data").promises),
+                      published->levels.promised),
+               "a host has published a version that its disk has not promised");
+  }
+
+  void add_group(group_id group, const membership& founders) {
+    const auto [added, is_new] = groups_.try_emplace(group, std::make_unique<safety_checker>(judge_, founders));
+    for (const auto id : is_new ? ids_ : std::vector<peer_id>{})
+      if (const auto* founder = founders.find(id))
+        added->second.disks[id] = founder->disk;
+      else
+        added->second.checker->add_spare(id);
+  }
+
+  // A peer must get frames only from the disks that its switch has last named to it.
+  void watch_frames() {
+    network_.watch([this](const peer_message& message) {
+      if (const auto group = about(message).group; group != group_id{})
+        groups_.at(group).checker->leaves(message);
+    });
+    network_.on_delivered = [this](std::uint64_t, const peer_message& m) { sights_.carried(about(m).from, about(m).to); };
+    runtime_.before_message = [this](peer_id owner, const caf::abstract_actor& to, caf::mailbox_element& what) {
+      const auto check = [&](const envelope& about) {
+        const auto known = members_at_peers_.find(to.id());
+        if (about.group != group_id{} && known != members_at_peers_.end() && what.sender
+            && what.sender->id() == node_of(owner).inbox().id())
+          expect(known->second.has(about.from, at(about.from).disk->disk()),
+                 name_of(about.group, owner) + " gets a frame from a disk that is no member");
+      };
+      const auto& content = what.content();
+      if (content.match_elements<links_changed>())
+        members_at_peers_[to.id()] = content.get_as<links_changed>(0).linked.members;
+      else if (content.match_elements<append_entries>())
+        check(content.get_as<append_entries>(0).about);
+      else if (content.match_elements<append_reply>())
+        check(content.get_as<append_reply>(0).about);
+      else if (content.match_elements<request_vote>())
+        check(content.get_as<request_vote>(0).about);
+      else if (content.match_elements<vote_reply>())
+        check(content.get_as<vote_reply>(0).about);
+    };
+  }
+
+  void await_leaders(duration limit) {
+    const auto are_led = [&] {
+      return std::ranges::all_of(ids_, [&](peer_id id) {
+        if (!node_of(id).alive())
+          return true;
+        const auto counts = await<peer_state>(node_of(id).handle(), ask_state{}).groups.value();
+        return counts.leaderless == 0 && counts.running == (id.value() <= 3 ? names_ : 0);
+      });
+    };
+    for (const auto end = runtime_.now() + limit; !are_led(); sleep(std::chrono::milliseconds{20}))
+      if (runtime_.now() >= end)
+        throw story_failed{"some groups have no leader after " + std::to_string(limit.count() / 1'000'000) + " ms"};
+  }
+
+  void check_end() {
+    for (const auto id : ids_)
+      if (std::exchange(at(id).version, 2) != 2)
+        kill(id);
+    heal();
+    for (int round = 0; round < 3; ++round) {
+      repair_groups();
+      sleep(std::chrono::seconds{3});
+    }
+    for (const auto& [group, entry] : catalog_.groups())
+      check_group(group, entry.members);
+    for (const auto id : ids_) {
+      std::set<group_id> expected;
+      for (const auto& [group, entry] : catalog_.groups())
+        if (entry.members.has(id, at(id).disk->disk()))
+          expected.insert(group);
+      expect(at(id).listed == expected, "the list of host " + text(id) + " differs from the catalog");
+      auto& files = at(id).disk->files();
+      const auto snapshots = files.exists("data/log/snapshots") ? files.list("data/log/snapshots").size() : 0;
+      expect(snapshots <= 3 * (expected.size() + 1), "host " + text(id) + " keeps the snapshots of former groups");
+      const auto segments = std::ranges::count_if(files.list("data/log"), [](const auto& m) { return m.ends_with(".log"); });
+      expect(segments <= most_segments, "the log of host " + text(id) + " has " + std::to_string(segments) + " segments");
+    }
+    runtime_.judge().demand();
+  }
+
+  void check_group(group_id group, const membership& members) {
+    const auto& answered = groups_.at(group).answered;
+    for (const auto id : members.ids().members()) {
+      if (!at(id).made.contains(group))
+        throw story_failed{name_of(group, id) + " does not run"};
+      const auto before = answered.size();
+      submit(id, group);
+      if (!runtime_.run_until(runtime_.now() + std::chrono::seconds{5}, [&] { return answered.size() > before; }))
+        throw story_failed{name_of(group, id) + " does not serve"};
+    }
+    sleep(std::chrono::milliseconds{300});
+    for (const auto id : members.ids().members()) {
+      const auto& own = at(id).made.at(group);
+      const std::set applied(own.machine->numbers.begin(), own.machine->numbers.end());
+      expect(applied.size() == own.machine->numbers.size(), name_of(group, id) + " has run a command twice");
+      expect(std::ranges::includes(applied, answered), name_of(group, id) + " lacks a command that was answered");
+      const auto state = await<peer_state>(own.peer, ask_state{});
+      expect(state.version == 2, name_of(group, id) + " has not switched to the version that all hosts run");
+      expect(state.members_version == members.version, "the catalog lacks the members of " + name_of(group, id));
+    }
+  }
+
+  // -- clients, the operator, and faults -----------------------------------------------------------------------------
+
+  void submit(peer_id id, group_id group) {
+    std::string content;
+    put_numbers(content, ++commands_);
+    content.resize(1 + chance_.below(400) + content.size());
+    const auto note = [this, id, group, number = commands_](const outcome& how) {
+      if (how.refused)
+        return;
+      expect(how.answer == text(number), name_of(group, id) + " has replied with another command's answer");
+      groups_.at(group).answered.insert(number);
+      ++tally_.answered;
+    };
+    runtime_.tell(at(id).made.at(group).port, call{operation::command, content, std::make_shared<awaited_outcome>(note)});
+  }
+
+  /// Returns a group that runs at that host, or none.
+  group_id any_group(peer_id id) {
+    const auto& made = at(id).made;
+    return made.empty() ? group_id{} : std::next(made.begin(), static_cast<int>(chance_.below(made.size())))->first;
+  }
+
+  void submit_some() {
+    for (int i = 0; i < 6; ++i)
+      if (const auto id = any_host(); !at(id).made.empty())
+        submit(id, any_group(id));
+  }
+
+  void create(peer_id id, std::size_t name, std::vector<peer_id> members) {
+    ask<group_result>(at(id).keeper, groups::ask_catalog{group_spec{kind, text(name), std::move(members)}});
+  }
+
+  void change(peer_id id, group_id group, member_change::kind what, peer_id member) {
+    ask<change_outcome>(at(id).keeper, groups::change_group{group, {what, member}});
+  }
+
+  void repair_groups() {
+    for (const auto& [group, entry] : catalog_.groups())
+      for (const auto& [member, record] : entry.members.members)
+        for (const auto id : ids_)
+          if (record.disk != at(member).disk->disk() && at(id).made.contains(group))
+            change(id, group, member_change::kind::replace, member);
+  }
+
+  void operate() {
+    const auto id = any_host();
+    const auto group = any_group(id);
+    if (!node_of(id).alive())
+      return;
+    auto members = ids_;
+    while (members.size() > 3 || (members.size() > 1 && chance_.chance(7)))
+      members.erase(members.begin() + static_cast<int>(chance_.below(members.size())));
+    switch (group == group_id{} ? 0 : chance_.below(12)) {
+    case 0:
+    case 1:
+    case 2: return create(id, chance_.below(names_), members);
+    case 3: return ask<group_result>(at(id).keeper, groups::ask_catalog{group});
+    case 4:
+    case 5: return change(id, group, member_change::kind::add, any_host());
+    case 6: return chance_.chance(60) ? change(id, group, member_change::kind::remove, any_host()) : void();
+    case 7: return ask<change_outcome>(node_of(id).handle(), groups::hand_over_all{});
+    case 8:
+      runtime_.tell(at(id).made.extract(group).mapped().peer, stop_peer{});
+      return later(id, std::chrono::milliseconds{300}, [this, id, group] { open(id, group); });
+    default: return repair_groups();
+    }
+  }
+
+  void cause_fault() {
+    const auto id = any_host();
+    switch (chance_.below(12)) {
+    case 0: return crash(id, true);
+    case 1: return kill(id);
+    case 2:
+      at(id).version = chance_.chance(75) ? 2 : 1;
+      kill(id);
+      return start(id);
+    case 3: return partition({static_cast<int>(id.value()) - 1});
+    case 4: return network_.set_quality({.most_delay = std::chrono::milliseconds{20}, .loss_percent = 10, .in_order = false});
+    case 5: return at(id).disk->limit_to(0);
+    case 6:
+      if (!at(id).made.empty())
+        at(id).made.at(any_group(id)).machine->is_broken = true;
+      return;
+    case 7:
+    case 8:
+      for (const auto each : ids_)
+        start(each);
+      return;
+    default:
+      partition({});
+      network_.set_quality({});
+      at(id).disk->limit_to(std::nullopt);
+      start(id);
+    }
+  }
+
+  void heal() {
+    partition({});
+    network_.set_quality({});
+    for (const auto id : ids_) {
+      at(id).disk->limit_to(std::nullopt);
+      start(id);
+      for (const auto& [group, each] : at(id).made)
+        each.machine->is_broken = false;
+    }
+    sleep(std::chrono::seconds{6});
+  }
+
+  /// The groups then take the new disk under faults.
+  void replace_disk(peer_id id) {
+    const auto asked = ids_[id.value() % ids_.size()];
+    const auto secret = text(++tickets_);
+    const auto outcome = await<change_outcome>(
+        node_of(asked).handle(), change_request{change_request::kind::replace, id, text(id), false, tls::hash_of(secret)});
+    if (outcome.result.why.contains("would lose the majority"))
+      return void(++tally_.kept_hosts);
+    if (outcome.result.what != change_result::kind::done)
+      throw story_failed{"host " + text(id) + " is not replaced: " + outcome.result.why};
+    ++tally_.new_disks;
+    crash(id, true);
+    at(id).disk->wipe();
+    node_of(id).forgive();
+    links_.note_committed(outcome.members);
+    links_.invite(id, outcome.members, secret);
+    start(id);
+    checker_.replace_disk(id, at(id).disk->disk());
+    sleep(std::chrono::seconds{1});
+  }
+
+  static constexpr const char* kind = "numbers";
+  static constexpr int most_segments = 40; ///< A run writes about twice as many.
+
+  const logger_guard guard_;
+  log_listener log_{[this](std::string_view line) {
+    if (std::getenv("TROUPE_LOG") != nullptr)
+      std::cerr << runtime_.milliseconds() << " host " << runtime_.player().value() << ' ' << line << '\n';
+  }};
+  std::size_t names_;
+  peer_options options_;
+  std::vector<host> hosts_;
+  scripted_links links_{*this, [this](peer_id id) { crash(id, true); }};
+  stage_links sights_{{runtime_, network_, [this](peer_id id) { return node_of(id).alive() ? at(id).disk->boot() : 0; },
+                       [](peer_id) { return false; },
+                       [this](peer_id id, const link_sighting& seen) {
+                         if (node_of(id).alive())
+                           runtime_.tell(node_of(id).inbox(), seen);
+                       }}};
+  groups::catalog catalog_; ///< The newest that any host has applied.
+  std::map<group_id, watched_group> groups_;
+  std::map<caf::actor_id, membership> members_at_peers_;
+  std::uint64_t commands_ = 0;
+  std::uint64_t tickets_ = 0;
+  tally tally_;
+};
+
+} // namespace troupe
