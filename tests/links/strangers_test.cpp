@@ -159,6 +159,7 @@ TEST_CASE("silent connections lock nobody out: the oldest of them goes") {
   host one{options};
   one.open({{peer_id{2}, {"127.0.0.1", free_port()}}});
   std::vector<raw_end> silent;
+  silent.reserve(2 * options.pending_hellos);
   for (std::size_t i = 0; i < 2 * options.pending_hellos; ++i)
     silent.push_back(raw_end::dial(one.door.bound.port));
   auto good = enter(one.door.bound.port, node_two, peer_id{1});

@@ -236,6 +236,7 @@ TEST_CASE("TLS clients that have not logged in neither use up max-memory nor rai
   std::vector<int> halfway;
   const auto hello = tls_end{one.of_clients, tls::to_host("127.0.0.1")}.take();
   const sockaddr_in address{AF_INET, htons(one.node(1).client.port), {htonl(INADDR_LOOPBACK)}, {}};
+  silent.reserve(200);
   for (int i = 0; i < 200; ++i)
     silent.push_back(one.connect(1));
   for (int i = 0; i < 200; ++i) {
