@@ -5,7 +5,7 @@
 
 # The suites by their labels. Whatever has none of these labels runs with the suites in virtual time.
 with_server='clients|process|programs|hosts|redis|migration|modes|security|health|http|browser|native_client|sharded'
-with_sockets="$with_server|loop|links|embedding|lifetimes|library|examples|packaging|manual|caf_1"
+with_sockets="$with_server|loop|links|embedding|lifetimes|library|examples|groups|packaging|manual|caf_1"
 only_deeper='installed|released|full'
 of_raft=(cores peer persistence stories scripted links embedding) # These also build without app/.
 
