@@ -13,14 +13,19 @@ void access_control::start(bool is_protected) {
   static_cast<void>(users::hash_of({})); // OpenSSL reads its settings at first use. The event loop reads no file.
 }
 
+// The user of each login is in `permissions_`, unless that login has yet to follow an earlier change.
 void access_control::update(const users::shared_table& table, bool is_confirmed) {
-  const bool is_newer = table && table->version() > table_->version();
-  if (is_newer) {
-    for (const auto name : table_->names_not_shared_with(*table))
-      permissions_.erase(std::string{name});
+  bool affects_logins = false;
+  if (table && table->version() > table_->version()) {
+    for (const auto name : table_->names_not_shared_with(*table)) {
+      const auto& before = *table_->row_of(name);
+      const auto* after = table->row_of(name);
+      if (after == nullptr || after->made_at != before.made_at || after->rules != before.rules)
+        affects_logins |= permissions_.erase(std::string{name}) > 0;
+    }
     table_ = table;
   }
-  if (knows_users_ ? !is_newer : !is_confirmed)
+  if (knows_users_ ? !affects_logins : !is_confirmed)
     return;
   if (!std::exchange(knows_users_, true))
     permissions_.clear();

@@ -144,6 +144,19 @@ TEST_CASE("users: a node whose replica lags asks the leader, at a login and ever
   check_says(node.ask(client, "PING"), "-NOPERM");
 }
 
+TEST_CASE("users: connections are visited only for a change of a user who has logged in") {
+  gateway_with_users node;
+  const auto admin = node.client_comes();
+  const auto client = node.client_of_new_user("+@all ~*");
+  const auto before = node.core.node().access.generation();
+  for (int i = 0; i < 1000; ++i) // Some of them share a bucket with the two users above.
+    REQUIRE(node.ask(admin, "ACL SETUSER t" + std::to_string(i) + " on") == ok);
+  CHECK(node.ask(admin, "ACL SETUSER t1 off\r\nACL DELUSER t2") == ok + ":1\r\n");
+  CHECK(node.core.node().access.generation() == before);
+  CHECK(node.ask(admin, "ACL SETUSER app -ping\r\nACL SETUSER app -echo") == ok + ok);
+  check_says(node.ask(client, "ECHO a"), "-NOPERM");
+}
+
 TEST_CASE("users: a change counts at once at a node that has missed earlier ones") {
   gateway_with_users node;
   const auto admin = node.client_comes();
