@@ -34,6 +34,9 @@ public:
     saved_.insert({group.value(), at.at});
   }
 
+  /// The group is unlisted, and has no write under way.
+  void forget(group_id group) { done_.erase(group.value()); }
+
   /// From now on a start may drop what a snapshot replaces, as it does with files that it cannot sync.
   void allow_skipping() { may_skip_ = true; }
 
