@@ -142,9 +142,9 @@ host_list::host_list(file_system& files, const std::string& data_directory, bool
   capacity_ = found.capacity;
 }
 
-std::set<group_id> host_list::groups() const {
+std::set<group_id> host_list_content::groups() const {
   std::set<group_id> all{no_group};
-  for (const auto& [id, each] : content_.replicas)
+  for (const auto& [id, each] : replicas)
     all.insert(all.end(), id);
   return all;
 }

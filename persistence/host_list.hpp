@@ -29,6 +29,9 @@ struct host_list_content {
   std::uint64_t catalog_version = 0;
   std::map<group_id, listed_replica> replicas = {};
   std::map<std::string, versioned_level> promises = {}; ///< By kind.
+
+  /// Returns all groups that the host's log may hold, with that of the catalog.
+  [[nodiscard]] std::set<group_id> groups() const;
   friend bool operator==(const host_list_content&, const host_list_content&) = default;
 };
 
@@ -44,8 +47,6 @@ public:
   host_list(file_system& files, const std::string& data_directory, bool must_exist);
 
   [[nodiscard]] const host_list_content& content() const { return content_; }
-  /// Returns all groups that the host's log may hold, with that of the catalog.
-  [[nodiscard]] std::set<group_id> groups() const;
 
   /// Makes a change durable, at a cost that does not grow with the list. After a throw, `content` is unchanged.
   /// The next start may still find that change. A change that only removes seldom needs any space.

@@ -75,19 +75,33 @@ void print_table(const log_inspection& found) {
               << ": what it lost is not repaired, and it cannot vote until a leader has repaired it\n";
 }
 
-/// Returns the data groups of a sharded node. Throws `storage_error`.
+bool is_of_host(file_system& files, const std::string& directory) try {
+  const auto noted = data_directory::read_identity(files, directory);
+  return noted && has_groups_in_name(noted->cluster);
+} catch (const storage_error&) {
+  return false; // The inspection reports it.
+}
+
+/// Returns the groups that have logs of their own: the data groups of a sharded node. Throws `storage_error`.
 std::vector<group_id> data_groups_in(file_system& files, const std::string& directory) {
   std::vector<group_id> groups;
-  if (const auto noted = data_directory::read_identity(files, directory); noted && has_groups_in_name(noted->cluster))
-    static_cast<void>(host_list::read(files, directory)); // A host's groups share one log.
+  if (is_of_host(files, directory))
+    static_cast<void>(host_list::read(files, directory));
   else if (files.exists(directory + "/groups"))
     for (const auto& [group, members] : replica_directory::read_list(files, directory).replicas)
       groups.push_back(group);
   return groups;
 }
 
+/// A host's log still has records of the groups that it has forgotten.
+group_list listed_groups_in(file_system& files, const std::string& directory) try {
+  return is_of_host(files, directory) ? group_list{host_list::read(files, directory).groups()} : std::nullopt;
+} catch (const storage_error&) {
+  return std::nullopt; // `data_groups_in` reports it.
+}
+
 log_inspection verify_all_logs(file_system& files, const std::string& directory) {
-  auto all = verify_log(files, directory);
+  auto all = verify_log(files, directory, {}, listed_groups_in(files, directory));
   try {
     for (const auto group : data_groups_in(files, directory)) {
       auto one = verify_log(files, directory, group);

@@ -293,7 +293,7 @@ TEST_CASE("The line with which the process ends names the cluster, or a bare pee
   CHECK_MESSAGE(of_peer.ends_with(" (self=4 group=7)\n"), of_peer);
 }
 
-// The next three hold the table of "Several groups in one program" in docs/develop/library.md.
+// The next three hold the table of "When to take something else" in docs/develop/groups.md.
 
 TEST_CASE("The cost of a group: durable peers") {
   constexpr std::size_t groups = 8;

@@ -151,6 +151,10 @@ class References(Case):
         quoted, = blocks("docs/start/first-shards.md", "cpp")
         self.assertIn(" ".join(quoted.split()), source)
 
+    def test_the_page_on_groups_quotes_the_example(self) -> None:
+        source = " ".join((TOP / "examples/rooms/rooms.cpp").read_text().split())
+        self.assertIn(" ".join(blocks("docs/develop/groups.md", "cpp")[1].split()), source)
+
     def test_the_request_of_many_commands_is_compiled(self) -> None:
         source = (TOP / "tests/scripted/batches_test.cpp").read_text()
         self.assertIn(" ".join(blocks("docs/develop/batches.md", "cpp")[1].split()), " ".join(source.split()))

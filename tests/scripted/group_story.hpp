@@ -199,7 +199,7 @@ private:
     auto disk = std::make_unique<directory_disk>(chance_.fork(), id, ids_, 8 << 10);
     disk->list_groups = [this, id](file_system& files, const std::string& directory) {
       at(id).list = std::make_shared<host_list>(files, directory, files.exists(directory + "/log"));
-      return at(id).list->groups();
+      return at(id).list->content().groups();
     };
     at(id).disk = disk.get();
     links_.add_node(*disk);
