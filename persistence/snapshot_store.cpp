@@ -221,7 +221,8 @@ chore snapshot_store::removal_below(group_id group, log_index index) {
   auto find_names = plan_names(group);
   auto discard_drafts = plan_discarding(group);
   if (known_) // A snapshot that is still being written stays known, for the next removal.
-    std::erase_if((*known_)[group], [&](const known_file& each) { return each.at.index < index && each.use.expired(); });
+    std::erase_if((*known_)[group],
+                  [&](const known_file& each) { return each.at.index < index && each.use.expired(); });
   return [&files = files_, directory = directory_, find_names = std::move(find_names),
           discard_drafts = std::move(discard_drafts), index] {
     discard_drafts();

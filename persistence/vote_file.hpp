@@ -2,11 +2,11 @@
 /// Terms and votes of all groups: one file, `votes`, beside the segments.
 ///
 /// The file is a header of 4096 bytes and then every slot twice, 512 bytes each: first copies of all slots, then second
-/// copies of all slots. A group keeps its slot while it is listed. A changed vote goes to both copies, which one sync makes
-/// durable. Of two copies that differ the one of the higher generation counts. So a crash leaves the old vote or the
-/// new one, which nobody was told of yet. A sector that goes bad, in a crash or by itself, has a copy in another block
-/// of the device. Every sector has a checksum from the day the file is made, so zeros are damage too. More slots come
-/// by a new file under the same name.
+/// copies of all slots. A group keeps its slot while it is listed. A changed vote goes to both copies, which one sync
+/// makes durable. Of two copies that differ the one of the higher generation counts. So a crash leaves the old vote or
+/// the new one, which nobody was told of yet. A sector that goes bad, in a crash or by itself, has a copy in another
+/// block of the device. Every sector has a checksum from the day the file is made, so zeros are damage too. More slots
+/// come by a new file under the same name.
 ///
 /// A forgotten group's slot stays as it is, until another group takes it. Its generation then goes on rising, so the
 /// new group's vote wins against a copy that a crash has left old. That also keeps the numbers of losses unique.

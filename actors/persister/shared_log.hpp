@@ -16,8 +16,8 @@ namespace troupe {
 /// All that `make_peer` needs from a store.
 struct recovered_replica {
   recovered_group log;
-  std::map<log_index, membership> logged; ///< See `read_configurations`.
-  program_version saved_version = 0;      ///< Of the newest snapshot; 0 if there is none.
+  std::map<log_index, membership> logged;  ///< See `read_configurations`.
+  program_version saved_version = 0;       ///< Of the newest snapshot; 0 if there is none.
   std::vector<std::uint64_t> saved_layout; ///< Of the same snapshot.
 };
 

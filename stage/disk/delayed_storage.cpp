@@ -14,12 +14,9 @@ void disk_valve::open() {
 delayed_storage::delayed_storage(stage_runtime& runtime, dice chance, sync_latency latency,
                                  std::unique_ptr<two_step_storage> under, std::shared_ptr<durable_model> model,
                                  std::shared_ptr<disk_valve> valve)
-    : delayed_storage{runtime,
-                      chance,
-                      latency,
-                      std::move(under),
-                      [model = std::move(model)](group_id) { return model; },
-                      std::move(valve)} {}
+    : delayed_storage{
+        runtime,         chance, latency, std::move(under), [model = std::move(model)](group_id) { return model; },
+        std::move(valve)} {}
 
 delayed_storage::delayed_storage(stage_runtime& runtime, dice chance, sync_latency latency,
                                  std::unique_ptr<two_step_storage> under, model_finder model_of,

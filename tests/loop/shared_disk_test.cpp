@@ -203,8 +203,9 @@ TEST_CASE("A shared disk writes few snapshots at a time") {
   host it;
   for (std::uint32_t number = 0; number < 50; ++number) {
     const group_id group{number};
-    caf::anon_send(it.disk.persister, snapshot_job{caf::actor_cast<snapshot_listener>(it.self), group,
-                                                   write_snapshot{group, {}, "head", view_of("state")}});
+    caf::anon_send(it.disk.persister,
+                   snapshot_job{caf::actor_cast<snapshot_listener>(it.self), group,
+                                write_snapshot{group, {}, "head", view_of("state")}});
   }
   it.settle();
   CHECK(it.snapshots == 50);
