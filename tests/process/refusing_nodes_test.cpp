@@ -51,9 +51,9 @@ TEST_CASE("A removed node ends though its disk hangs, and sends its clients else
 }
 
 TEST_CASE("A removed node with shards sends its clients elsewhere") {
-  growing_cluster all{4, {"--segment-size", "1MiB", "--sharded"}};
-  all.await_all(1);
-  all.set(peer_id{4}, "k", "v");
+  growing_cluster all{3, {"--segment-size", "1MiB", "--sharded"}};
+  all.join(4, 1);
+  all.set(peer_id{1}, "k", "v");
   remove_under_a_client(all, 4);
 }
 

@@ -71,7 +71,8 @@ using sizes = std::vector<std::size_t>;
 
 std::string applied(kv::store& to, std::string_view content, std::int64_t milliseconds = 0) {
   answer_list answers;
-  const command one{log_index{to.last_index() + 1}, term_number{1}, 1000 * milliseconds, content};
+  const command one{log_index{to.last_index() + 1}, term_number{1}, 1000 * milliseconds, content,
+                    highest_feature_level};
   REQUIRE_EQ(to.apply({&one, 1}, answers), 1);
   return answers.bytes;
 }
