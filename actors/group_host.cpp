@@ -29,7 +29,8 @@ Reply ask_host(const caf::actor& whom, auto request, Reply otherwise) {
 }
 
 change_result ask_for_change(const caf::actor& whom, auto request) {
-  auto result = ask_host(whom, std::move(request), change_outcome{{change_result::kind::unknown, host_has_stopped}}).result;
+  auto result =
+      ask_host(whom, std::move(request), change_outcome{{change_result::kind::unknown, host_has_stopped}}).result;
   result.why = with_library_names(std::move(result.why));
   return result;
 }
@@ -37,7 +38,8 @@ change_result ask_for_change(const caf::actor& whom, auto request) {
 node_config with_groups(node_config config) {
   if (config.cluster.empty())
     throw std::invalid_argument{"node_config: cluster is empty"};
-  if (config.max_feature_level != 0 && config.max_feature_level < groups::first_host_level)
+  const bool is_named = config.max_feature_level != group_host_config{}.max_feature_level;
+  if (is_named && config.max_feature_level < groups::first_host_level)
     throw std::invalid_argument{"node_config: a group_host needs feature level "
                                 + std::to_string(groups::first_host_level)
                                 + "; raise max_feature_level, or leave it out"};
@@ -85,32 +87,33 @@ struct group_host::inside {
   std::string bound = to_string(running.bound());
   std::once_flag stopped;
 
-  inside(caf::actor_system& system, const node_config& config) try
-      : access{&system, config, {}, {}, config.http ? config.http(config) : nullptr},
-        running{system, *files, options_of_host(config), nullptr, end_handler_of(config)} {
-    access.keeper = running.group_keeper();
-    access.acceptor = running.acceptor();
+  inside(caf::actor_system& system, const node_config& config) try : access{&system, config, {}, {}
+  , config.http ? config.http(config) : nullptr
+}, running{system, *files, options_of_host(config), nullptr, end_handler_of(config)} {
+  access.keeper = running.group_keeper();
+  access.acceptor = running.acceptor();
+  if (access.observer)
+    access.observer->attach(system, running);
+}
+catch (...) {
+  rethrow_renamed();
+}
+
+// Plain threads may call at the same time, and have no mailbox to take turns in: the later ones wait here.
+void stop() {
+  finish_exit_in_on_end();
+  std::call_once(stopped, [this] {
+    running.stop();
+    running.await_end();
     if (access.observer)
-      access.observer->attach(system, running);
-  } catch (...) {
-    rethrow_renamed();
-  }
+      access.observer->stop();
+  });
+}
 
-  // Plain threads may call at the same time, and have no mailbox to take turns in: the later ones wait here.
-  void stop() {
-    finish_exit_in_on_end();
-    std::call_once(stopped, [this] {
-      running.stop();
-      running.await_end();
-      if (access.observer)
-        access.observer->stop();
-    });
-  }
-
-  [[nodiscard]] group_result ask(groups::ask_catalog request) const {
-    return ask_host(access.keeper, std::move(request), group_result{change_result::kind::unknown, host_has_stopped});
-  }
-};
+[[nodiscard]] group_result ask(groups::ask_catalog request) const {
+  return ask_host(access.keeper, std::move(request), group_result{change_result::kind::unknown, host_has_stopped});
+}
+}; // namespace troupe
 
 group_host::group_host(caf::actor_system& system, const group_host_config& config) {
   const logger_guard guard;

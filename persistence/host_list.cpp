@@ -106,7 +106,8 @@ host_list::reading host_list::read_file(file_system& files, const std::string& p
   }
   const auto newest = sound[0] ? sound[0] : sound[1];
   if (!newest)
-    throw storage_error{path, "has a wrong checksum, or is of a newer release", damage::corrupt, {}, keep_the_directory()};
+    throw storage_error{
+        path, "has a wrong checksum, or is of a newer release", damage::corrupt, {}, keep_the_directory()};
   reading found{{}, *newest, {sound[0] == newest, sound[1] == newest}, changes.size()};
   for (number_reader in{changes.substr(0, newest->bytes)}; !in.complete();) {
     const auto change = take_list_change(in);

@@ -83,8 +83,9 @@ std::string why_host_stays(const catalog& present, const membership& hosts, peer
   }
   if (count == 0)
     return {};
-  return "the group " + first + (count > 1 ? " and " + text(count - 1) + " more" : "") + " would lose the majority without "
-      + host_name(host) + "; first move those groups, or replace their members whose disks are lost, or remove them";
+  return "the group " + first + (count > 1 ? " and " + text(count - 1) + " more" : "")
+      + " would lose the majority without " + host_name(host)
+      + "; first move those groups, or replace their members whose disks are lost, or remove them";
 }
 
 } // namespace troupe::groups

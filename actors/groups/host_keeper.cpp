@@ -28,10 +28,10 @@ constexpr auto keeper_retries_every = std::chrono::milliseconds{250};
 
 /// A replica from `open_group` to the end of its peer.
 struct kept_replica {
-  listed_replica listed;          ///< Its members follow the catalog and the peer.
-  std::uint64_t opening = 0;      ///< Counts this start's peers.
-  open_group program;             ///< Until the peer is made.
-  caf::response_promise asker;    ///< Likewise.
+  listed_replica listed;       ///< Its members follow the catalog and the peer.
+  std::uint64_t opening = 0;   ///< Counts this start's peers.
+  open_group program;          ///< Until the peer is made.
+  caf::response_promise asker; ///< Likewise.
   bool has_machine = false;
   peer_actor peer = {};
   std::optional<std::string> failure = {};
@@ -161,8 +161,9 @@ private:
     for (const auto& [id, why] : gone) {
       const auto& replica = listed().replicas.at(id);
       change.removed.push_back(id);
-      notices.push_back({id, replica.kind, replica.name, why,
-                         why == group_left::reason::deleted ? "the group is deleted" : "this host is no member any more"});
+      notices.push_back(
+          {id, replica.kind, replica.name, why,
+           why == group_left::reason::deleted ? "the group is deleted" : "this host is no member any more"});
     }
     parts_.list->write(change);
     for (const auto& each : notices) {
@@ -252,8 +253,9 @@ private:
 
   [[nodiscard]] group_result result_of(group_id id) const {
     const auto* entry = catalog_.find(id);
-    return entry != nullptr ? group_result{change_result::kind::done, {}, id, entry->kind, entry->members.ids().members()}
-                            : group_result{change_result::kind::done, {}, id};
+    return entry != nullptr
+        ? group_result{change_result::kind::done, {}, id, entry->kind, entry->members.ids().members()}
+        : group_result{change_result::kind::done, {}, id};
   }
 
   caf::response_promise call_for_program(const ask_catalog& asked) {
@@ -267,9 +269,9 @@ private:
 
   void command_catalog(std::string command, const result_handler& then) {
     call_catalog(operation::command, std::move(command), [this, then](const catalog_calls::result& result) {
-      then(!result                        ? result_of(result.error())
+      then(!result                       ? result_of(result.error())
                : result->why_not.empty() ? result_of(result->group)
-                                          : group_result{change_result::kind::not_done, result->why_not});
+                                         : group_result{change_result::kind::not_done, result->why_not});
     });
   }
 
@@ -352,13 +354,14 @@ private:
         return refuse(is_made);
       // The program may have learned of that peer's end before this actor.
       request(former->second.peer, caf::infinite, ask_state{})
-          .then([asker, is_made](const peer_state&) mutable {
-                  asker.deliver(group_opened{{}, 0, std::make_exception_ptr(is_made)});
-                },
-                [this, asker, program, peer = former->second.peer.address()](const caf::error&) {
-                  note_end(peer);
-                  open(program, asker);
-                });
+          .then(
+              [asker, is_made](const peer_state&) mutable {
+                asker.deliver(group_opened{{}, 0, std::make_exception_ptr(is_made)});
+              },
+              [this, asker, program, peer = former->second.peer.address()](const caf::error&) {
+                note_end(peer);
+                open(program, asker);
+              });
       return asker;
     }
     const auto tail_bytes = program.options.limits.log_window_bytes;
@@ -413,9 +416,17 @@ private:
       const auto [disk, boot, start] = parts_.session;
       levels.session = {disk, boot << 32 | (TROUPE_MUTANT(remade_group_keeps_session) ? 0 : replica.opening), start};
     }
-    peer_parts peer{.self = parts_.self, .group = id, .members = {}, .options = std::move(program.options),
-                    .others = {}, .store = {}, .disk = disk_, .machine = program.machine, .service = {},
-                    .where = parts_.where, .on_fatal = {}};
+    peer_parts peer{.self = parts_.self,
+                    .group = id,
+                    .members = {},
+                    .options = std::move(program.options),
+                    .others = {},
+                    .store = {},
+                    .disk = disk_,
+                    .machine = program.machine,
+                    .service = {},
+                    .where = parts_.where,
+                    .on_fatal = {}};
     peer.options.seed = parts_.options.seed + replica.opening * 0x9e3779b97f4a7c15;
     if (program.takes_batches)
       peer.batch_service = caf::actor_cast<batch_service_actor>(program.service);

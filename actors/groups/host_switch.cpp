@@ -100,7 +100,8 @@ private:
     return now >= due && (due = now + heartbeat_, true);
   }
 
-  // A new group's first founder asks before the others have made their peers. It would ask again only a heartbeat later.
+  // A new group's first founder asks before the others have made their peers. It would ask again only a heartbeat
+  // later.
   void receive(const request_vote& request) {
     const auto group = request.about.group;
     if (group == group_id{} || replicas_.contains(group) || !request.pre_vote)
@@ -360,7 +361,7 @@ private:
   membership hosts_;
   bool is_linked_ = false;
   bool is_refused_ = false;
-  std::unordered_map<caf::actor_id, group_id> groups_of_peers_; ///< Looked up only.
+  std::unordered_map<caf::actor_id, group_id> groups_of_peers_;  ///< Looked up only.
   std::map<std::pair<peer_id, bool>, link_sighting> open_links_; ///< By host, and whether it has dialed.
   std::map<peer_id, instant> next_keep_alives_;
   std::map<group_id, request_vote> early_requests_;

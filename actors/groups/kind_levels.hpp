@@ -51,6 +51,7 @@ private:
 };
 
 /// Returns what a disk with these `promises` has promised for a kind.
-[[nodiscard]] versioned_level promise_for(const std::string& kind, const std::map<std::string, versioned_level>& promises);
+[[nodiscard]] versioned_level promise_for(const std::string& kind,
+                                          const std::map<std::string, versioned_level>& promises);
 
 } // namespace troupe::groups

@@ -45,8 +45,8 @@ public:
 
   /// The host has `listed` replicas, whether or not its program runs them.
   [[nodiscard]] group_counts count(std::uint64_t listed) const {
-    group_counts counts{std::max<std::uint64_t>(listed, groups_.size()), groups_.size(), led_.size(), leaderless_.size(),
-                        leader_changes_};
+    group_counts counts{std::max<std::uint64_t>(listed, groups_.size()), groups_.size(), led_.size(),
+                        leaderless_.size(), leader_changes_};
     for (const auto group : leaderless_ | std::views::take(group_counts::most_names))
       counts.leaderless_names.push_back(name_of(group));
     return counts;

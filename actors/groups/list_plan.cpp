@@ -16,7 +16,8 @@ list_plan::output list_plan::step(const catalog& present, const host_list_conten
   std::erase_if(changed_, [&](group_id id) {
     const auto* entry = present.find(id);
     const bool is_member = entry != nullptr
-        && (entry->members.has(self_, disk_) || (TROUPE_MUTANT(new_disk_takes_old_place) && entry->members.find(self_)));
+        && (entry->members.has(self_, disk_)
+            || (TROUPE_MUTANT(new_disk_takes_old_place) && entry->members.find(self_)));
     if (!listed.replicas.contains(id) && is_member)
       out.list[id] = {entry->kind, entry->name, entry->members};
     else if (listed.replicas.contains(id) && present.has_deleted(id))

@@ -65,8 +65,9 @@ bool hosts_groups(const node_status& status) {
 exit_code transfer_hosted_groups(tool_client& client, peer_id host, const transfer_settings& settings) {
   if (settings.at.size() > 1 || settings.group != 0 || settings.to != 0
       || (settings.from != 0 && settings.from != host.value()))
-    return refuse_transfer(client, exit_code::usage,
-                           "a group_host hands over all its groups; name only that host with --at, and no group or node");
+    return refuse_transfer(
+        client, exit_code::usage,
+        "a group_host hands over all its groups; name only that host with --at, and no group or node");
   if (const auto answer = client.call({"TROUPE", "TRANSFER", "FROM", std::to_string(host.value())}); !answer.is_ok())
     return refuse_transfer(client, answer.is_lost() ? exit_code::unreachable : exit_code::failed,
                            server_error(answer.text));

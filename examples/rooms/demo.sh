@@ -39,7 +39,7 @@ ask 1 say 'hello &' OK
 threads=("/proc/${pids[1]}/task"/*) descriptors=("/proc/${pids[1]}/fd"/*)
 echo "2. Host 1 says hello in $count rooms. Each is a Raft group. It has ${#threads[@]} threads and ${#descriptors[@]} descriptors."
 
-{ kill -KILL "${pids[1]}" && wait "${pids[1]}" || true; } 2>/dev/null
+{ kill -KILL "${pids[1]}"; wait "${pids[1]}" || true; } 2>/dev/null
 unset 'pids[1]'
 echo "3. Host 1, which leads a third of them, dies by kill -9."
 

@@ -43,8 +43,9 @@ std::string execute(const std::string& line, troupe::group_host& host, const caf
   if (verb != "say" && verb != "read")
     return "failed: the commands are `say ROOM TEXT` and `read ROOM`";
   using troupe::peer_id;
-  const auto group = verb == "read" ? host.find(name)
-                                    : host.create({.kind = "room", .name = name, .members = {peer_id{1}, peer_id{2}, peer_id{3}}});
+  const auto group = verb == "read"
+      ? host.find(name)
+      : host.create({.kind = "room", .name = name, .members = {peer_id{1}, peer_id{2}, peer_id{3}}});
   if (!group.is_done())
     return "failed: " + group.why;
 

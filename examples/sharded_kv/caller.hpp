@@ -22,7 +22,8 @@ public:
 
   caller(caf::event_based_actor* self, directory find) : self_{self}, find_{std::move(find)} {}
 
-  /// Makes one attempt at one of `servers`. If that fails, `then` gets nothing, and the next one goes to another server.
+  /// Makes one attempt at one of `servers`. If that fails, `then` gets nothing, and the next one goes to another
+  /// server.
   template <class Reply>
   void call(const server_names& servers, auto request, std::function<void(std::optional<Reply>)> then) {
     auto& known = groups_[servers];
@@ -32,9 +33,10 @@ public:
       then(std::nullopt);
     };
     const auto succeed = [&known, then](const Reply& reply) { known.patience = 1, then(reply); };
-    find_(self_, servers[known.turn % servers.size()], [=, self = self_, limit = known.patience * timeout](caf::actor to) {
-      to ? void(self->request(to, limit, request).then(succeed, fail)) : fail({});
-    });
+    find_(self_, servers[known.turn % servers.size()],
+          [=, self = self_, limit = known.patience * timeout](caf::actor to) {
+            to ? void(self->request(to, limit, request).then(succeed, fail)) : fail({});
+          });
   }
 
 private:

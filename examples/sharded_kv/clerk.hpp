@@ -9,8 +9,8 @@ namespace shards {
 class clerk : public caf::event_based_actor {
 public:
   clerk(caf::actor_config& config, std::uint64_t id, server_names controllers, directory find)
-      : caf::event_based_actor{config}, last_{id, 0}, controllers_{std::move(controllers)},
-        caller_{this, std::move(find)} {}
+      : caf::event_based_actor{config}, last_{id, 0}, controllers_{std::move(controllers)}, caller_{this,
+                                                                                                    std::move(find)} {}
 
   caf::behavior make_behavior() override {
     set_error_handler([](caf::error&) {});

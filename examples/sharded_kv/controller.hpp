@@ -11,7 +11,8 @@ namespace shards {
 /// Spreads the shards evenly, and moves as few as possible. Ties go to the lower group, so all replicas agree.
 inline void balance(configuration& of) {
   auto& owners = of.owners;
-  std::ranges::replace_if(owners, [&](group_number each) { return !of.groups.contains(each); }, 0);
+  std::ranges::replace_if(
+      owners, [&](group_number each) { return !of.groups.contains(each); }, 0);
   const auto load = [&](const auto& group) { return std::ranges::count(owners, group.first); };
   while (!of.groups.empty()) {
     const auto& least = *std::ranges::min_element(of.groups, {}, load);

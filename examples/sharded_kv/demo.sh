@@ -17,7 +17,10 @@ client() { "$program" client "$(ports 0)"; }
 appends() { cat "$work"/?.out | wc -l; }
 await_appends() {
   local goal=$(($(appends) + 500)) deadline=$((SECONDS + 120))
-  until [ "$(appends)" -ge $goal ]; do [ $SECONDS -lt $deadline ] && sleep 0.1 || fail "the clients are stuck"; done
+  until [ "$(appends)" -ge $goal ]; do
+    [ $SECONDS -lt $deadline ] || fail "the clients are stuck"
+    sleep 0.1
+  done
 }
 
 for n in {0..8}; do
@@ -44,7 +47,7 @@ owners=$(client <<<"join 2 $(ports 2)") || fail "the controller does not reply"
 echo "4. Group 2 joins meanwhile. The owners are now: $owners"
 
 leader=$(grep -H '^leads term' "$work"/[345].log | sort -nk 3 | sed -nE '$s/.*(.)\.log:.*/\1/p')
-{ kill -KILL "${pids[leader]}" && wait "${pids[leader]}" || true; } 2>/dev/null
+{ kill -KILL "${pids[leader]}"; wait "${pids[leader]}" || true; } 2>/dev/null
 echo "5. The leader of group 1, which must hand over five shards, dies by kill -9."
 
 await_appends

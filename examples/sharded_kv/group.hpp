@@ -95,8 +95,8 @@ class group : public replica<group_state, result> {
 public:
   group(caf::actor_config& config, troupe::peer_handle peer, group_number own, server_names controllers, directory find,
         options chosen)
-      : replica{config, std::move(peer), {own, chosen}, chosen.snapshot_bytes}, controllers_{std::move(controllers)},
-        caller_{this, std::move(find)} {}
+      : replica{config, std::move(peer), {own, chosen}, chosen.snapshot_bytes},
+        controllers_{std::move(controllers)}, caller_{this, std::move(find)} {}
 
   caf::behavior make_behavior() override {
     send(this, caf::update_atom_v);

@@ -162,7 +162,8 @@ TEST_CASE("4A-3: several groups join and leave at once, and all servers agree") 
 
 /// Three groups, and the value that each key must have.
 struct store : tester {
-  explicit store(std::size_t snapshot_bytes, bool is_unreliable = false) : store{options{snapshot_bytes}, is_unreliable} {}
+  explicit store(std::size_t snapshot_bytes, bool is_unreliable = false)
+      : store{options{snapshot_bytes}, is_unreliable} {}
   store(const options& with, bool is_unreliable) : tester{3, with} { set_unreliable(is_unreliable); }
 
   void set_unreliable(bool is_unreliable) {
@@ -217,21 +218,25 @@ struct store : tester {
   /// One client for each key appends to it, until `stop_clients`.
   void start_appending(troupe::duration pause) {
     for (auto& [key, value] : values)
-      start([this, &key, &value]() -> std::optional<operation> {
-        const auto more = text(3);
-        value += is_stopping ? "" : more;
-        return is_stopping ? std::nullopt : std::optional{operation{verb::append, key, more}};
-      }, pause);
+      start(
+          [this, &key, &value]() -> std::optional<operation> {
+            const auto more = text(3);
+            value += is_stopping ? "" : more;
+            return is_stopping ? std::nullopt : std::optional{operation{verb::append, key, more}};
+          },
+          pause);
   }
   /// Ten clients share all keys, until `stop_clients`.
   void start_mixing(troupe::duration pause) {
     for (int i = 0; i < 10; ++i)
-      start([this]() -> std::optional<operation> {
-        const auto roll = dice() % 100;
-        const auto what = roll < 50 ? verb::append : roll < 55 ? verb::put : verb::get;
-        const operation next{what, std::to_string(dice() % 10), what == verb::get ? "" : text(5)};
-        return is_stopping ? std::nullopt : std::optional{next};
-      }, pause);
+      start(
+          [this]() -> std::optional<operation> {
+            const auto roll = dice() % 100;
+            const auto what = roll < 50 ? verb::append : roll < 55 ? verb::put : verb::get;
+            const operation next{what, std::to_string(dice() % 10), what == verb::get ? "" : text(5)};
+            return is_stopping ? std::nullopt : std::optional{next};
+          },
+          pause);
   }
   void stop_clients() {
     is_stopping = true;

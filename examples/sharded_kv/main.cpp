@@ -12,10 +12,11 @@
 
 namespace shards {
 
-constexpr auto usage = "usage: sharded_kv serve CONTROLLERS GROUP ID DIR PORT RAFT-ADDRESS-OF-1 [RAFT-ADDRESS-OF-2 ...]\n"
-                       "       sharded_kv client CONTROLLERS\n"
-                       "CONTROLLERS lists their ports, as 7401,7402,7403. They are group 0. A client reads these lines:\n"
-                       "  get KEY | put KEY TEXT | append KEY TEXT | join GROUP PORT,PORT,... | leave GROUP | query";
+constexpr auto usage =
+    "usage: sharded_kv serve CONTROLLERS GROUP ID DIR PORT RAFT-ADDRESS-OF-1 [RAFT-ADDRESS-OF-2 ...]\n"
+    "       sharded_kv client CONTROLLERS\n"
+    "CONTROLLERS lists their ports, as 7401,7402,7403. They are group 0. A client reads these lines:\n"
+    "  get KEY | put KEY TEXT | append KEY TEXT | join GROUP PORT,PORT,... | leave GROUP | query";
 
 template <class Number>
 Number number_in(const std::string& text) {
@@ -52,7 +53,8 @@ void serve(caf::actor_system& system, const std::vector<std::string>& args) {
                        : system.spawn<group>(peer, own, ports_in(args[2]), directory{connect}, options{});
     return caf::actor_cast<troupe::service_actor>(service);
   });
-  if (const auto open = system.middleman().publish(service, number_in<std::uint16_t>(args[6]), "127.0.0.1", true); !open)
+  if (const auto open = system.middleman().publish(service, number_in<std::uint16_t>(args[6]), "127.0.0.1", true);
+      !open)
     throw std::runtime_error{"cannot listen on port " + args[6] + ": " + troupe::compat::render(system, open.error())};
   raft.watch_leadership([](const troupe::leadership_change& now) {
     if (now.is_leader)

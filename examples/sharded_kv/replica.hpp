@@ -26,8 +26,8 @@ class replica : public caf::event_based_actor {
 protected:
   /// A snapshot follows `snapshot_bytes` of commands. 0: never.
   replica(caf::actor_config& config, troupe::peer_handle peer, State first, std::size_t snapshot_bytes)
-      : caf::event_based_actor{config}, state_{std::move(first)}, peer_{std::move(peer)},
-        snapshot_bytes_{snapshot_bytes} {}
+      : caf::event_based_actor{config}, state_{std::move(first)}, peer_{std::move(peer)}, snapshot_bytes_{
+                                                                                              snapshot_bytes} {}
 
   /// Returns the service's own handlers, and those for its peer.
   caf::behavior with_raft(auto... handlers) {
@@ -63,12 +63,13 @@ protected:
   caf::response_promise read(std::function<Reply()> look) {
     auto reply = make_response_promise();
     request(troupe::controls_of(peer_), caf::infinite, troupe::read_barrier{})
-        .then([reply, look](const troupe::barrier_reply& m) mutable {
-                if (m.refused)
-                  return refuse(reply, *m.refused);
-                reply.deliver(look());
-              },
-              [reply](const caf::error&) { refuse(reply, troupe::refusal::stopped); });
+        .then(
+            [reply, look](const troupe::barrier_reply& m) mutable {
+              if (m.refused)
+                return refuse(reply, *m.refused);
+              reply.deliver(look());
+            },
+            [reply](const caf::error&) { refuse(reply, troupe::refusal::stopped); });
     return reply;
   }
 

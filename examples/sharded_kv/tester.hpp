@@ -72,8 +72,7 @@ public:
   }
 
   caf::actor add_clerk(const server_names& controllers = servers_of("controller")) {
-    return world.spawn(
-        [&](caf::actor_system& system) { return system.spawn<clerk>(++clerks_, controllers, find_); });
+    return world.spawn([&](caf::actor_system& system) { return system.spawn<clerk>(++clerks_, controllers, find_); });
   }
 
   troupe::scripted_cluster& cluster(const std::string& name) { return clusters.at(name); }
@@ -95,7 +94,9 @@ public:
     require(world.run_until([&] { return reply->has_value(); }, 60s), "the controller has not replied in a minute");
     return **reply;
   }
-  configuration join(const std::vector<group_number>& groups, const caf::actor& by = {}) { return ask(joining(groups), by); }
+  configuration join(const std::vector<group_number>& groups, const caf::actor& by = {}) {
+    return ask(joining(groups), by);
+  }
   configuration leave(const std::vector<group_number>& groups) { return ask(change{.leaving = groups}); }
 
   /// Starts a client, which pauses between its operations. They enter the history.
@@ -120,7 +121,9 @@ public:
 
   /// Returns how many clients have not ended.
   [[nodiscard]] std::size_t running() const { return running_; }
-  void finish() { require(world.run_until([&] { return running_ == 0; }, 60s), "a client has not ended in a minute"); }
+  void finish() {
+    require(world.run_until([&] { return running_ == 0; }, 60s), "a client has not ended in a minute");
+  }
 
   /// Checks the history, and returns how many operations it has.
   std::size_t check_history() {

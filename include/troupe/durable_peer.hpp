@@ -92,7 +92,8 @@ private:
   template <class Service>
   friend durable_peer make(group_host& host, group_id id, Service&& service);
   /// Without `service`, these two call `factory`.
-  static durable_peer on_host(group_host& host, group_id id, const service_actor& service, const service_factory& factory);
+  static durable_peer on_host(group_host& host, group_id id, const service_actor& service,
+                              const service_factory& factory);
   static durable_peer on_host(group_host& host, group_id id, const batch_service_actor& service,
                               const batch_service_factory& factory);
   explicit durable_peer(std::unique_ptr<inside> made);

@@ -37,8 +37,8 @@ struct group_host_config : node_config {
 using group_listener = caf::typed_actor<reacts_to<group_arrived>, reacts_to<group_left>>;
 
 /// One host of a cluster of up to 32. The hosts keep a catalog of all groups, in a Raft group of their own.
-/// Any thread may call its members. An event-based actor must not call those that wait, which all but `watch_groups` do.
-/// Making and destroying a host or a group's owner blocks, but needs no free worker of CAF.
+/// Any thread may call its members. An event-based actor must not call those that wait, which all but `watch_groups`
+/// do. Making and destroying a host or a group's owner blocks, but needs no free worker of CAF.
 class group_host {
 public:
   /// Starts as a `node` does, and throws alike. `system` must outlive the host, and all that is made on it.
@@ -96,7 +96,8 @@ template <class Service>
 durable_peer make(group_host& host, group_id id, Service&& service) {
   using given = std::remove_cvref_t<Service>;
   if constexpr (std::is_invocable_v<given&, caf::actor_system&, peer_id, const peer_handle&>) {
-    using factory = std::conditional_t<spawns_batch_service<given>, batch_service_factory, durable_peer::service_factory>;
+    using factory =
+        std::conditional_t<spawns_batch_service<given>, batch_service_factory, durable_peer::service_factory>;
     return durable_peer::on_host(host, id, typename factory::result_type{}, factory{std::forward<Service>(service)});
   } else if constexpr (std::is_same_v<given, caf::scoped_actor>) {
     return make(host, id, caf::actor_cast<service_actor>(service));

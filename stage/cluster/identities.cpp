@@ -106,7 +106,8 @@ void stage_identities::send_members(peer_id id) {
                                           }});
     runtime.adopt(caf::actor_cast<caf::strong_actor_ptr>(own.listener), around_.node(id).process());
   }
-  runtime.tell(around_.node(id).inbox(), links_changed{{own.members}, around_.node(id).links_of_shards(), own.listener});
+  runtime.tell(around_.node(id).inbox(),
+               links_changed{{own.members}, around_.node(id).links_of_shards(), own.listener});
 }
 
 /// The node's peer has committed these members.
@@ -122,10 +123,10 @@ void stage_identities::receive_members(peer_id id, const membership& members) {
       around_.runtime.tell(around_.node(id).peer(), late);
     }
   around_.runtime.after(std::chrono::microseconds{around_.chance.below(20'000)},
-                         [this, id, members, life = around_.life(id)] {
-                           if (is_alive(id) && around_.life(id) == life)
-                             adopt(id, members);
-                         });
+                        [this, id, members, life = around_.life(id)] {
+                          if (is_alive(id) && around_.life(id) == life)
+                            adopt(id, members);
+                        });
 }
 
 void stage_identities::adopt(peer_id id, const membership& members) {
@@ -212,7 +213,7 @@ bool stage_identities::believes(peer_id from, peer_id to) {
   }
   if (around_.is_impostor(from))
     around_.judge.fail("I14: node " + text(to) + " believes node " + text(from)
-                                  + ", whose disk has forgotten what it promised");
+                       + ", whose disk has forgotten what it promised");
   listener.book[from] = met(listener.book[from], words);
   receive_late(from, to);
   return true;
@@ -233,8 +234,7 @@ void stage_identities::receive_clone(peer_id original, peer_id to) {
   ++changed.members.version;
   auto judging = identity(to);
   if (identity_checks{judging, book}.step(identity_checks::hello_heard{changed, true}).former_members)
-    around_.judge.fail("I14: node " + text(to) + " takes its members from a clone of node "
-                                  + text(original));
+    around_.judge.fail("I14: node " + text(to) + " takes its members from a clone of node " + text(original));
   if (const auto notice = judge_caller(identity(to), book, words)) {
     book[original] = refused(book[original], words, notice->reason);
     return;
@@ -258,7 +258,7 @@ void stage_identities::refuse(peer_id from, peer_id to, const hello& words, cons
     around_.judge.fail("I14: node " + text(to) + " ends node " + text(from) + ", whose disk is a member");
   if (is_old && !is_impostor && !around_.has_lied(from))
     around_.judge.fail("I14: node " + text(to) + " takes the disk of node " + text(from)
-                         + " for an older copy, and it is the only one there ever was");
+                       + " for an older copy, and it is the only one there ever was");
   if (is_old && is_impostor)
     wear_out(from);
   if (is_old || is_other)
@@ -287,8 +287,8 @@ void stage_identities::wear_out(peer_id impostor) {
     const link_identity judging{words.cluster, id, {}};
     if (!judge(judging, {{impostor, at(id).book.at(impostor)}}, words))
       around_.judge.fail("I14: node " + text(id) + " would believe node " + text(impostor)
-                                    + ", whose disk is an older copy, if that were refused by others and started "
-                                    + std::to_string(starts) + " times");
+                         + ", whose disk is an older copy, if that were refused by others and started "
+                         + std::to_string(starts) + " times");
   }
 }
 

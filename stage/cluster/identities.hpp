@@ -29,7 +29,7 @@ struct identity_surroundings {
   dice& chance;
   std::function<stage_node&(peer_id)> node;
   std::function<const directory_disk&(peer_id)> files;
-  std::function<std::uint64_t(peer_id)> life; ///< Counts the node's starts.
+  std::function<std::uint64_t(peer_id)> life;   ///< Counts the node's starts.
   std::function<const membership&()> committed; ///< The newest members that any peer has committed.
   std::function<void(const membership&)> note_committed;
   /// The cluster refuses the node's disk for good.

@@ -61,8 +61,8 @@ protected:
   /// Several groups may share a runtime. `place` counts them from 0, and the first one seeds it.
   scripted_group(std::uint64_t seed, int servers,
                  std::shared_ptr<stage_runtime> runtime = std::make_shared<stage_runtime>(0), std::size_t place = 0)
-      : ids_{ids_up_to(servers)}, place_{place},
-        chance_{seed * 1000003 + static_cast<std::uint64_t>(servers) + (std::uint64_t{place} << 40)},
+      : ids_{ids_up_to(servers)}, place_{place}, chance_{seed * 1000003 + static_cast<std::uint64_t>(servers)
+                                                         + (std::uint64_t{place} << 40)},
         shared_runtime_{seeded(std::move(runtime))} {
     network_.watch([this](const peer_message& message) {
       if (about(message).group == group_id{})

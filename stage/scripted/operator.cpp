@@ -83,14 +83,14 @@ std::shared_ptr<const scripted_call> scripted_operator::transfer(peer_id to, pee
     return open.call;
   const auto& peer = hosts_.node_of(at).peer();
   peer->attach_functor([this, open] { end_request(open, result_at_stopped_peer()); });
-  hosts_.runtime().post_raw(caf::actor_cast<caf::strong_actor_ptr>(peer), caf::make_message(hand_over{to}),
-                            [this, open, to](const caf::message& reply) {
-                              if (!reply.match_elements<std::string>())
-                                return;
-                              const auto& why_not = reply.get_as<std::string>(0);
-                              why_not.empty() ? await_successor(open, to)
-                                              : end_request(open, {change_result::kind::not_done, why_not});
-                            });
+  hosts_.runtime().post_raw(
+      caf::actor_cast<caf::strong_actor_ptr>(peer), caf::make_message(hand_over{to}),
+      [this, open, to](const caf::message& reply) {
+        if (!reply.match_elements<std::string>())
+          return;
+        const auto& why_not = reply.get_as<std::string>(0);
+        why_not.empty() ? await_successor(open, to) : end_request(open, {change_result::kind::not_done, why_not});
+      });
   return open.call;
 }
 

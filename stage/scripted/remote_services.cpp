@@ -75,10 +75,10 @@ void remote_services::carry(caf::mailbox_element& element, const locator& locate
                 if (actor)
                   actor->get()->enqueue(seam::make_element(back, id, std::move(content)), nullptr);
                 else if (back && id.is_request())
-                  back->get()->enqueue(
-                      seam::make_element(nullptr, id.response_id(),
-                                         caf::make_message(caf::make_error(caf::sec::request_receiver_down, why_missing))),
-                      nullptr);
+                  back->get()->enqueue(seam::make_element(nullptr, id.response_id(),
+                                                          caf::make_message(caf::make_error(
+                                                              caf::sec::request_receiver_down, why_missing))),
+                                       nullptr);
               });
 }
 

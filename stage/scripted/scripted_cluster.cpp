@@ -79,13 +79,15 @@ public:
   change_result execute(const member_change& change, peer_id at) {
     const auto result = operate(at, [&](peer_id first) {
       auto others = links().committed().ids().members();
-      std::erase_if(others, [&](peer_id id) { return id == first || !node_of(id).alive() || !connected(server_of(id)); });
+      std::erase_if(others,
+                    [&](peer_id id) { return id == first || !node_of(id).alive() || !connected(server_of(id)); });
       const bool asks_another = at == nobody && first == change.id && !others.empty();
       return operator_.change(change, asks_another ? others.front() : first);
     });
     const auto has_its_role = [&] {
       const auto* one = links().committed().find(change.id);
-      return one == nullptr || (!one->is_invited() && (one->votes || one->stays_learner) && !links().committed().is_joint());
+      return one == nullptr
+          || (!one->is_invited() && (one->votes || one->stays_learner) && !links().committed().is_joint());
     };
     if (result.what == change_result::kind::done)
       run([&] { runtime().run_until(runtime().now() + options().options.client_deadline, has_its_role); });
@@ -265,8 +267,8 @@ void scripted_cluster::partition(const std::vector<peer_id>& side) {
     words += ' ' + text(id);
   }
   impl_->run([&] { impl_->partition(std::move(servers)); });
-  impl_->recorder().note_fault(nobody, "partition", side.empty() ? "the partition ends" : "a partition cuts off" + words,
-                                 !side.empty());
+  impl_->recorder().note_fault(nobody, "partition",
+                               side.empty() ? "the partition ends" : "a partition cuts off" + words, !side.empty());
 }
 
 void scripted_cluster::crash(peer_id id) {
@@ -316,8 +318,8 @@ void scripted_cluster::reorder_messages(duration most_delay) {
   next.most_delay = next.in_order ? way_quality{}.most_delay : most_delay;
   next.least_delay = std::min(way_quality{}.least_delay, next.most_delay);
   impl_->run([&] { impl_->set_quality(next); });
-  impl_->recorder().note_fault(nobody, "order", next.in_order ? "messages keep their order" : "messages overtake each other",
-                                 !next.in_order);
+  impl_->recorder().note_fault(
+      nobody, "order", next.in_order ? "messages keep their order" : "messages overtake each other", !next.in_order);
 }
 
 void scripted_cluster::advance(duration span) {

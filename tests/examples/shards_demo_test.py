@@ -11,7 +11,8 @@ class Demo(Case):
         scratch = self.dir / "a scratch"
         scratch.mkdir()
         demo = subprocess.run([TOP / "examples/sharded_kv/demo.sh", program, "7401"], text=True,
-                              env={**os.environ, "TMPDIR": str(scratch)}, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+                              env={**os.environ, "TMPDIR": str(scratch)}, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT)
         self.assertEqual(demo.returncode, code, demo.stdout)
         left = subprocess.run(["pgrep", "-af", "7401,7402,7403"], capture_output=True, text=True).stdout
         self.assertEqual((left, list(scratch.iterdir())), ("", []))
@@ -24,7 +25,8 @@ class Demo(Case):
 
     def test_a_lost_append_is_found(self):
         liar = self.dir / "liar"
-        liar.write_text(f'#!/bin/bash\n[ "$1" = client ] || exec "{PROGRAM}" "$@"\n"{PROGRAM}" "$@" | sed -u s/,7,/,/\n')
+        liar.write_text(f'#!/bin/bash\n[ "$1" = client ] || exec "{PROGRAM}" "$@"\n'
+                        f'"{PROGRAM}" "$@" | sed -u s/,7,/,/\n')
         liar.chmod(0o755)
         self.assertIn("lost or doubled an append", self.play(liar, 1))
 

@@ -98,7 +98,8 @@ std::string words_of(const group_result& result) {
 
 member_change change_of(const std::string& verb, const std::string& id, const std::string& address = {}) {
   const word_list verbs{"add", "remove", "promote", "replace", "move"};
-  return {static_cast<member_change::kind>(std::ranges::find(verbs, verb) - verbs.begin()), peer_id{std::stoul(id)}, address};
+  return {static_cast<member_change::kind>(std::ranges::find(verbs, verb) - verbs.begin()), peer_id{std::stoul(id)},
+          address};
 }
 
 class program {

@@ -251,8 +251,8 @@ class Hosts(Cluster):
         self.assertEqual(one.until("at a get", "5"), "5")
         one.kill()
         self.assertIn("group_host", self.tool("recover", "--dry-run", "data-1", code=2))
-        self.assertIn("belongs to a group_host", self.tool("node", "--id", "1", "--data", "data-1", "--client-port", "0",
-                                                           "--peers", f"1={self.addresses[0]}", code=3))
+        server = "node", "--id", "1", "--data", "data-1", "--client-port", "0", "--peers", f"1={self.addresses[0]}"
+        self.assertIn("belongs to a group_host", self.tool(*server, code=3))
 
     def test_each_group_switches_its_version_once_its_members_have(self):
         one, two, three = self.start(1, 2, 3)

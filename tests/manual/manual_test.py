@@ -105,7 +105,8 @@ class Commands(Pages):
         self.follow("README.md")
 
     def test_each_page_of_start_that_the_browser_does_not_follow(self) -> None:
-        for name in sorted({page.name for page in TOP.glob("docs/start/*.md")} - {"first-cluster.md", "first-shards.md"}):
+        others = {"first-cluster.md", "first-shards.md"}  # tests/examples runs the commands of the second.
+        for name in sorted({page.name for page in TOP.glob("docs/start/*.md")} - others):
             with self.subTest(name):
                 self.follow(f"docs/start/{name}")
 

@@ -319,8 +319,8 @@ private:
           expect(covers(supported, promised), name_of(group, id) + " runs an older version than its host has promised");
           runtime_.spawn_for(id, [&] {
             at(id).made[group] = {
-                opened.peer, spawn_port(runtime_.system(), placement::scheduled, opened.peer, {}, {.options = options_}),
-                machine};
+                opened.peer,
+                spawn_port(runtime_.system(), placement::scheduled, opened.peer, {}, {.options = options_}), machine};
           });
         });
   }
@@ -371,7 +371,9 @@ private:
       if (const auto group = about(message).group; group != group_id{})
         groups_.at(group).checker->leaves(message);
     });
-    network_.on_delivered = [this](std::uint64_t, const peer_message& m) { sights_.carried(about(m).from, about(m).to); };
+    network_.on_delivered = [this](std::uint64_t, const peer_message& m) {
+      sights_.carried(about(m).from, about(m).to);
+    };
     runtime_.before_message = [this](peer_id owner, const caf::abstract_actor& to, caf::mailbox_element& what) {
       const auto check = [&](const envelope& about) {
         const auto known = members_at_peers_.find(to.id());
@@ -428,8 +430,10 @@ private:
       auto& files = at(id).disk->files();
       const auto snapshots = files.exists("data/log/snapshots") ? files.list("data/log/snapshots").size() : 0;
       expect(snapshots <= 3 * (expected.size() + 1), "host " + text(id) + " keeps the snapshots of former groups");
-      const auto segments = std::ranges::count_if(files.list("data/log"), [](const auto& m) { return m.ends_with(".log"); });
-      expect(segments <= most_segments, "the log of host " + text(id) + " has " + std::to_string(segments) + " segments");
+      const auto segments =
+          std::ranges::count_if(files.list("data/log"), [](const auto& m) { return m.ends_with(".log"); });
+      expect(segments <= most_segments,
+             "the log of host " + text(id) + " has " + std::to_string(segments) + " segments");
     }
     runtime_.judge().demand();
   }
@@ -469,7 +473,8 @@ private:
       groups_.at(group).answered.insert(number);
       ++tally_.answered;
     };
-    runtime_.tell(at(id).made.at(group).port, call{operation::command, content, std::make_shared<awaited_outcome>(note)});
+    runtime_.tell(at(id).made.at(group).port,
+                  call{operation::command, content, std::make_shared<awaited_outcome>(note)});
   }
 
   /// Returns a group that runs at that host, or none.
@@ -534,7 +539,8 @@ private:
       kill(id);
       return start(id);
     case 3: return partition({static_cast<int>(id.value()) - 1});
-    case 4: return network_.set_quality({.most_delay = std::chrono::milliseconds{20}, .loss_percent = 10, .in_order = false});
+    case 4:
+      return network_.set_quality({.most_delay = std::chrono::milliseconds{20}, .loss_percent = 10, .in_order = false});
     case 5: return at(id).disk->limit_to(0);
     case 6:
       if (!at(id).made.empty())
@@ -569,8 +575,9 @@ private:
   void replace_disk(peer_id id) {
     const auto asked = ids_[id.value() % ids_.size()];
     const auto secret = text(++tickets_);
-    const auto outcome = await<change_outcome>(
-        node_of(asked).handle(), change_request{change_request::kind::replace, id, text(id), false, tls::hash_of(secret)});
+    const auto outcome =
+        await<change_outcome>(node_of(asked).handle(),
+                              change_request{change_request::kind::replace, id, text(id), false, tls::hash_of(secret)});
     if (outcome.result.why.contains("would lose the majority"))
       return void(++tally_.kept_hosts);
     if (outcome.result.what != change_result::kind::done)

@@ -23,8 +23,8 @@ TEST_CASE("Groups that hosts make, move and delete under faults lose nothing, an
     group_story::tally one;
     CHECK_NOTHROW(one = story.play());
     for (const auto part : {&group_story::tally::answered, &group_story::tally::deleted, &group_story::tally::moved,
-                            &group_story::tally::failed, &group_story::tally::new_disks, &group_story::tally::kept_hosts,
-                            &group_story::tally::older_programs})
+                            &group_story::tally::failed, &group_story::tally::new_disks,
+                            &group_story::tally::kept_hosts, &group_story::tally::older_programs})
       sum.*part += one.*part;
   }
   const auto [answered, deleted, moved, failed, new_disks, kept_hosts, older_programs] = sum;

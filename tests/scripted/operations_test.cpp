@@ -235,7 +235,8 @@ TEST_CASE("A scripted service is upgraded to one that takes batches") {
                                               },
                                               ignore_snapshot};
   };
-  scripted_cluster cluster{[&](caf::actor_system& system, peer_id, const peer_handle&) { return system.spawn(single); }};
+  scripted_cluster cluster{
+      [&](caf::actor_system& system, peer_id, const peer_handle&) { return system.spawn(single); }};
   REQUIRE(cluster.submit("a").is_answered());
   cluster.restart(one, [&](caf::actor_system& system, peer_id, const peer_handle&) { return system.spawn(batched); });
   cluster.advance(3s);

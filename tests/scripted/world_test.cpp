@@ -149,7 +149,9 @@ TEST_CASE_FIXTURE(two_clusters, "A world refuses mistakes, and goes on") {
   CHECK((failure && *failure == caf::sec::request_receiver_down));
   CHECK(to_string(failure.value_or(caf::error{})).contains("has no peer 9"));
   CHECK(call("a") == "a!");
-  const auto thrower = [](caf::actor_system& system) { return system.spawn([] { throw std::runtime_error{"a bug"}; }); };
+  const auto thrower = [](caf::actor_system& system) {
+    return system.spawn([] { throw std::runtime_error{"a bug"}; });
+  };
   CHECK_THROWS_AS(world.spawn(thrower), cluster_failure);
 }
 
@@ -161,8 +163,9 @@ TEST_CASE("A lone cluster has the run of a world of one, and a world's seed repe
     return std::pair{cluster.elapsed(), cluster.count_sent<append_entries>()};
   };
   const auto idle = [](caf::actor_system& system, peer_id, const peer_handle&) {
-    return system.spawn(
-        [] { return service_actor::behavior_type{[](const applied_command&) {}, [](const installed_snapshot&) {}}; });
+    return system.spawn([] {
+      return service_actor::behavior_type{[](const applied_command&) {}, [](const installed_snapshot&) {}};
+    });
   };
   const auto alone = [&] {
     scripted_cluster cluster{idle, {.seed = 7}};

@@ -193,7 +193,8 @@ exit_code run_recover(const recover_settings& settings) {
       return complain_of(each, failure);
     }
   if (std::ranges::any_of(copies, [](const disk_copy& each) { return has_groups_in_name(each.cluster); }))
-    return refuse("these directories are of a group_host, which has no recovery; nothing was changed", exit_code::usage);
+    return refuse("these directories are of a group_host, which has no recovery; nothing was changed",
+                  exit_code::usage);
   const auto result = judge(copies);
   const bool is_sharded = std::ranges::any_of(copies, [&](const disk_copy& each) {
     return shards_in_name(each.cluster) != 0 || files->exists(each.directory + "/groups/list");
