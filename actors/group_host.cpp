@@ -87,40 +87,43 @@ struct group_host::inside {
   std::string bound = to_string(running.bound());
   std::once_flag stopped;
 
-  inside(caf::actor_system& system, const node_config& config) try : access{&system, config, {}, {}
-  , config.http ? config.http(config) : nullptr
-}, running{system, *files, options_of_host(config), nullptr, end_handler_of(config)} {
-  access.keeper = running.group_keeper();
-  access.acceptor = running.acceptor();
-  if (access.observer)
-    access.observer->attach(system, running);
-}
-catch (...) {
-  rethrow_renamed();
-}
-
-// Plain threads may call at the same time, and have no mailbox to take turns in: the later ones wait here.
-void stop() {
-  finish_exit_in_on_end();
-  std::call_once(stopped, [this] {
-    running.stop();
-    running.await_end();
+  inside(caf::actor_system& system, const node_config& config)
+      : access{&system, config, {}, {}, config.http ? config.http(config) : nullptr}, running{system, *files,
+                                                                                              options_of_host(config),
+                                                                                              nullptr,
+                                                                                              end_handler_of(config)} {
+    access.keeper = running.group_keeper();
+    access.acceptor = running.acceptor();
     if (access.observer)
-      access.observer->stop();
-  });
-}
+      access.observer->attach(system, running);
+  }
 
-[[nodiscard]] group_result ask(groups::ask_catalog request) const {
-  return ask_host(access.keeper, std::move(request), group_result{change_result::kind::unknown, host_has_stopped});
-}
-}; // namespace troupe
+  // Plain threads may call at the same time, and have no mailbox to take turns in: the later ones wait here.
+  void stop() {
+    finish_exit_in_on_end();
+    std::call_once(stopped, [this] {
+      running.stop();
+      running.await_end();
+      if (access.observer)
+        access.observer->stop();
+    });
+  }
+
+  [[nodiscard]] group_result ask(groups::ask_catalog request) const {
+    return ask_host(access.keeper, std::move(request), group_result{change_result::kind::unknown, host_has_stopped});
+  }
+};
 
 group_host::group_host(caf::actor_system& system, const group_host_config& config) {
   const logger_guard guard;
   const auto complete = for_start(with_groups(config));
   const auto label = label_of(complete);
   const log_scope scope{label};
-  inside_ = std::make_unique<inside>(system, complete);
+  try {
+    inside_ = std::make_unique<inside>(system, complete);
+  } catch (...) {
+    rethrow_renamed();
+  }
 }
 
 group_host::~group_host() {

@@ -1,5 +1,6 @@
 #include "messages/membership.hpp"
 
+#include "messages/founders.hpp"
 #include "messages/wire.hpp"
 #include "troupe/entry.hpp"
 
@@ -114,6 +115,11 @@ std::string encode(const membership& members) {
 }
 
 std::optional<membership> decode_membership(std::string_view bytes) {
+  auto read = decode_founders_or_members(bytes);
+  return read && read->version > 0 ? read : std::nullopt;
+}
+
+std::optional<membership> decode_founders_or_members(std::string_view bytes) {
   wire_reader in{bytes};
   membership read{in.take<std::uint64_t>(), in.take<std::uint64_t>()};
   for (auto left = in.take<std::uint16_t>(); left > 0 && in.sound(); --left) {
@@ -128,7 +134,7 @@ std::optional<membership> decode_membership(std::string_view bytes) {
     read.removed.push_back(take_member(in));
     read.removed.back().was_learner = in.flag();
   }
-  const bool is_sound = bytes.size() <= most_membership_bytes && read.version > 0 && !read.members.contains(nobody)
+  const bool is_sound = bytes.size() <= most_membership_bytes && !read.members.contains(nobody)
       && !read.ids().incoming.empty() && encode(read) == bytes;
   return is_sound ? std::optional{std::move(read)} : std::nullopt;
 }

@@ -1,5 +1,6 @@
 #include "persistence/host_list.hpp"
 
+#include "messages/founders.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/numbers.hpp"
 #include "messages/wire.hpp"
@@ -46,7 +47,7 @@ std::optional<host_list_change> take_list_change(number_reader& in) {
     auto& each = change.added.replicas[in.next<group_id>()];
     each.kind = in.bytes();
     each.name = in.bytes();
-    const auto members = decode_membership(in.bytes());
+    const auto members = decode_founders_or_members(in.bytes());
     if (!members)
       return std::nullopt;
     each.members = *members;

@@ -1,6 +1,7 @@
 #include "actors/groups/catalog.hpp"
 
 #include "messages/forwards.hpp"
+#include "messages/founders.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/numbers.hpp"
 #include "messages/program_version.hpp"
@@ -23,7 +24,7 @@ void put_entry(std::string& out, const catalog_entry& entry) {
 }
 
 membership take_group_members(number_reader& in) {
-  return decode_membership(in.bytes()).value_or(membership{});
+  return decode_founders_or_members(in.bytes()).value_or(membership{});
 }
 
 catalog_entry take_entry(number_reader& in) {

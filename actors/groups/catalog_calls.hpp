@@ -1,5 +1,5 @@
 /// \file
-/// The keeper's calls to group 0. Each ends once the keeper's own catalog and list show its effect. Pure.
+/// The keeper's calls to group 0. Each ends once the keeper has followed the catalog up to its effect. Pure.
 #pragma once
 
 #include "actors/groups/catalog.hpp"
@@ -35,7 +35,7 @@ public:
     }
   }
 
-  /// Runs the continuations that are due. The list follows a catalog of that `version`.
+  /// Runs the continuations that are due. The keeper has followed the catalog up to that `version`.
   /// A call that is late ends as `uncertain`, because nothing here shows its effect.
   void step(std::uint64_t version, instant now) {
     for (auto& each : std::exchange(replied_, {}))

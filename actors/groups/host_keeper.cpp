@@ -121,9 +121,7 @@ private:
       return;
     if (!is_resting_ || fault_ == disk_fault::none)
       write_list();
-    if (fault_ == disk_fault::none && list_plan::is_current(catalog_, listed()))
-      followed_version_ = catalog_.version();
-    calls_.step(followed_version_, clock().now());
+    calls_.step(list_plan::is_current(catalog_, listed()) ? catalog_.version() : 0, clock().now());
     for (const auto& kind : std::exchange(changed_kinds_, {}))
       report_levels_of(kind);
     if (!is_resting_ && list_plan::is_current(catalog_, listed()))
@@ -353,14 +351,17 @@ private:
       if (!former->second.peer)
         return refuse(is_made);
       // The program may have learned of that peer's end before this actor.
+      ++probes_;
       request(former->second.peer, caf::infinite, ask_state{})
           .then(
-              [asker, is_made](const peer_state&) mutable {
+              [this, asker, is_made](const peer_state&) mutable {
                 asker.deliver(group_opened{{}, 0, std::make_exception_ptr(is_made)});
+                end_probe();
               },
               [this, asker, program, peer = former->second.peer.address()](const caf::error&) {
                 note_end(peer);
                 open(program, asker);
+                end_probe();
               });
       return asker;
     }
@@ -371,6 +372,11 @@ private:
       adopt(id, entry->members);
     send(disk_.persister, open_replica{id, std::min(tail_bytes, std::size_t{1} << 20)});
     return asker;
+  }
+
+  void end_probe() {
+    --probes_;
+    quit_if_stopped();
   }
 
   void start_peer(const replica_opened& opened) {
@@ -492,7 +498,7 @@ private:
   }
 
   void quit_if_stopped() {
-    if (is_stopping_ && replicas_.empty() && !root_)
+    if (is_stopping_ && replicas_.empty() && !root_ && probes_ == 0)
       quit();
   }
 
@@ -561,7 +567,6 @@ private:
   membership hosts_;
   list_plan plan_;
   catalog_calls calls_;
-  std::uint64_t followed_version_ = 0;  ///< Of the last catalog that the list has matched.
   disk_fault fault_ = disk_fault::none; ///< Why the list's last write has failed.
   log_throttle logged_;
   bool is_resting_ = false; ///< A write or a call has failed, and waits for the timer.
@@ -572,6 +577,7 @@ private:
   std::map<group_id, kept_replica> replicas_;
   std::unordered_map<caf::actor_id, group_id> groups_of_peers_; ///< Looked up only.
   std::uint64_t openings_ = 0;
+  std::size_t probes_ = 0; ///< Calls of `open` that wait for a former peer.
 
   kind_levels levels_;
   std::vector<std::pair<std::string, store_promise>> promises_; ///< Not durable yet, with their kinds.

@@ -81,6 +81,8 @@ public:
 
   void on_end() override {
     end_transfer("the host has stopped");
+    for (auto& [number, asker] : std::exchange(askers_, {}))
+      asker.deliver(caf::make_error(caf::sec::request_receiver_down));
     unplug();
     keeper_ = nullptr;
   }
@@ -264,40 +266,41 @@ private:
 
   // -- from the program ----------------------------------------------------------------------------------------------
 
-  caf::response_promise describe_host() {
-    auto asker = make_response_promise();
-    request(root_, caf::infinite, ask_state{})
-        .then(
-            [this, asker](peer_state& root) mutable {
-              root.groups = census_.count(list_.replicas);
-              root.full_disk_cause = graver(root.full_disk_cause, list_.fault);
-              if (list_.fault != disk_fault::none)
-                add_full_disk(root.full_disks, root.id);
-              asker.deliver(std::move(root));
-            },
-            [asker](caf::error& failure) mutable { asker.deliver(std::move(failure)); });
-    return asker;
+  /// Asks another actor on behalf of the present asker. `on_end` replies for what is still open then.
+  template <class Reply>
+  caf::response_promise ask_first(const auto& whom, auto question, auto then) {
+    const auto number = ++last_question_;
+    request(whom, caf::infinite, std::move(question))
+        .then([this, number, then](Reply& reply) { then(reply, askers_.extract(number).mapped()); },
+              [this, number](caf::error& failure) { askers_.extract(number).mapped().deliver(std::move(failure)); });
+    return askers_[number] = make_response_promise();
   }
 
-  caf::response_promise check_change(const change_request& change) {
-    auto asker = make_response_promise();
+  caf::response_promise describe_host() {
+    return ask_first<peer_state>(root_, ask_state{}, [this](peer_state& root, caf::response_promise& asker) {
+      root.groups = census_.count(list_.replicas);
+      root.full_disk_cause = graver(root.full_disk_cause, list_.fault);
+      if (list_.fault != disk_fault::none)
+        add_full_disk(root.full_disks, root.id);
+      asker.deliver(std::move(root));
+    });
+  }
+
+  caf::response_promise check_change(change_request change) {
     if (change.what != change_request::kind::replace && change.what != change_request::kind::remove) {
+      auto asker = make_response_promise();
       asker.delegate(untyped(root_), change);
       return asker;
     }
     // Only one change passes for each version. Two hosts may each be dispensable, and not both.
-    auto checked = change;
-    checked.checked_with = hosts_.version;
-    request(keeper_, caf::infinite, check_leaving{change.id})
-        .then(
-            [this, asker, checked](const std::string& why_not) mutable {
-              if (why_not.empty())
-                asker.delegate(untyped(root_), checked);
-              else
-                asker.deliver(change_outcome{{change_result::kind::not_done, why_not}});
-            },
-            [asker](caf::error& failure) mutable { asker.deliver(std::move(failure)); });
-    return asker;
+    change.checked_with = hosts_.version;
+    const auto pass_on = [this, change](const std::string& why_not, caf::response_promise& asker) {
+      if (why_not.empty())
+        asker.delegate(untyped(root_), change);
+      else
+        asker.deliver(change_outcome{{change_result::kind::not_done, why_not}});
+    };
+    return ask_first<std::string>(keeper_, check_leaving{change.id}, pass_on);
   }
 
   caf::response_promise hand_over_groups() {
@@ -370,6 +373,8 @@ private:
   leader_census census_;
   list_report list_;
   peer_news root_news_;
+  std::uint64_t last_question_ = 0;
+  std::map<std::uint64_t, caf::response_promise> askers_;
   std::uint64_t transfers_ = 0;
   std::vector<caf::response_promise> transfer_askers_;
   std::set<group_id> handing_over_;

@@ -177,7 +177,7 @@ void raft::handle_election_timeout() {
     peer_.defer_election();
     return;
   }
-  const bool skips_election = note_timeout_if_full();
+  const bool skips_election = turn_ != turn::given && note_timeout_if_full(); // A turn is for a counted timeout.
   if (skips_election || !peer_.can_run()) {
     peer_.timer.restart(peer_.now);
     peer_.set_leader(nobody); // Clients are refused until a leader makes contact.
