@@ -52,7 +52,9 @@ void raft::handle_always(raft_event::begin) {
   peer_.timer.begin(peer_.now);
   peer_.backlog.note_commit(peer_.commit, peer_.now);
   // A promise of a read lease is not on the disk. So the peer assumes that it has just made the longest one.
-  if (peer_.may_promise() && !TROUPE_MUTANT(votes_right_after_start))
+  // A host's new group need not wait: a promise leaves only once its term is durable.
+  const bool is_new_on_host = peer_.is_paced && peer_.term() == term_number{};
+  if (peer_.may_promise() && !is_new_on_host && !TROUPE_MUTANT(votes_right_after_start))
     peer_.promise.make(longest_read_lease, peer_.now);
   peer_.info("event=begin term=", peer_.term(), " last=", peer_.log.last_index());
   if (peer_.vote.lost != 0)
