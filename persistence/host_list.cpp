@@ -6,6 +6,7 @@
 #include "messages/wire.hpp"
 #include "persistence/readable_part.hpp"
 #include "persistence/replica_directory.hpp"
+#include "persistence/segment.hpp"
 
 #include <algorithm>
 #include <array>
@@ -75,7 +76,7 @@ void apply_list_change(const host_list_change& change, host_list_content& to) {
 struct host_list::reading {
   host_list_content content;
   extent changes;
-  std::array<bool, 2> is_current{}; ///< Whether that header says `changes`.
+  std::string bytes; ///< Of the changes.
   std::uint64_t capacity = 0;
 };
 
@@ -109,8 +110,8 @@ host_list::reading host_list::read_file(file_system& files, const std::string& p
   if (!newest)
     throw storage_error{
         path, "has a wrong checksum, or is of a newer release", damage::corrupt, {}, keep_the_directory()};
-  reading found{{}, *newest, {sound[0] == newest, sound[1] == newest}, changes.size()};
-  for (number_reader in{changes.substr(0, newest->bytes)}; !in.complete();) {
+  reading found{{}, *newest, std::string{changes.substr(0, newest->bytes)}, changes.size()};
+  for (number_reader in{found.bytes}; !in.complete();) {
     const auto change = take_list_change(in);
     if (!change)
       throw storage_error{path, "was written by a newer release; run that one", damage::none};
@@ -130,15 +131,11 @@ host_list::host_list(file_system& files, const std::string& data_directory, bool
     rewrite({});
   }
   auto found = read_file(files, path_);
-  // A killed host may have left all of this in the kernel's cache.
-  const auto own = files.open(path_, open_mode::update);
-  own->sync_data();
-  files.sync_directory(directory_of(path_));
-  for (std::size_t i = 0; i < found.is_current.size(); ++i)
-    if (!found.is_current.at(i)) {
-      own->write_at(i * list_header_bytes, header_of(found.changes));
-      own->sync_data();
-    }
+  // A killed host may have left all of this in the kernel's cache. After a failed sync, only a new write saves it.
+  with_reserve(files, data_directory + "/log", [&] {
+    files.sync_directory(directory_of(path_));
+    write_changes(0, found.bytes, found.changes);
+  });
   content_ = std::move(found.content);
   written_ = found.changes;
   capacity_ = found.capacity;
@@ -159,18 +156,22 @@ void host_list::write(const host_list_change& change) {
     apply_list_change(change, next);
     return rewrite(std::move(next));
   }
-  const auto own = files_.open(path_, open_mode::update);
   const extent next{written_.bytes + bytes.size(), crc32c(bytes, written_.checksum)};
+  write_changes(written_.bytes, bytes, next);
+  written_ = next;
+  apply_list_change(change, content_);
+}
+
+void host_list::write_changes(std::uint64_t offset, std::string_view bytes, const extent& all) {
+  const auto own = files_.open(path_, open_mode::update);
   is_in_doubt_ = true;
-  own->write_at(list_changes_begin + written_.bytes, bytes);
+  own->write_at(list_changes_begin + offset, bytes);
   for (const auto at : {std::size_t{0}, list_header_bytes}) {
-    own->write_at(at, header_of(next));
+    own->write_at(at, header_of(all));
     if (!TROUPE_MUTANT(list_not_synced))
       own->sync_data();
   }
   is_in_doubt_ = false;
-  written_ = next;
-  apply_list_change(change, content_);
 }
 
 // The new file has room for as many changes again. So rewrites cost each change only its own size.

@@ -66,6 +66,7 @@ private:
 
   [[nodiscard]] static reading read_file(file_system& files, const std::string& path);
   [[nodiscard]] static std::string header_of(const extent& changes);
+  void write_changes(std::uint64_t offset, std::string_view bytes, const extent& all);
   void rewrite(host_list_content next);
 
   file_system& files_;

@@ -159,9 +159,7 @@ private:
     if (!is_linked_)
       return;
     begin_replica(replica);
-    for (const auto& [link, seen] : open_links_)
-      if (is_member(replica, seen.peer))
-        send(replica.peer, seen);
+    send_open_links(replica);
     if (auto early = early_requests_.extract(started.id))
       deliver(early.mapped());
     else if (started.is_new && first_founder(started.id, replica.members) == self_)
@@ -210,6 +208,13 @@ private:
       return;
     found->second.members = members;
     send_members(found->second);
+    send_open_links(found->second); // Otherwise a replaced member would still count as dead.
+  }
+
+  void send_open_links(const switched_replica& replica) {
+    for (const auto& [link, seen] : open_links_)
+      if (is_member(replica, seen.peer))
+        send(replica.peer, seen);
   }
 
   void send_members(const switched_replica& replica) {

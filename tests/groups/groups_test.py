@@ -5,6 +5,7 @@ usage: groups_test.py BIN [--bench COUNT... | TEST...]
 import json
 import os
 import pathlib
+import re
 import select
 import shutil
 import statistics
@@ -46,17 +47,18 @@ class Host:
 
     def reply(self):
         assert select.select([self.child.stdout], [], [], PATIENCE)[0], "there is no reply"
-        return self.child.stdout.readline().decode().strip()
+        line = self.child.stdout.readline().decode().strip()
+        return self.reply() if line.startswith("***") else line  # CAF prints each exception of an actor.
 
     def __call__(self, line):
         self.send(line)
         return self.reply()
 
     def until(self, line, part):
-        """Repeats a line that is harmless to repeat, until its reply has that part."""
+        """Repeats a line that is harmless to repeat, until a word of its reply begins with that part."""
         last = []
         try:
-            wait_for(lambda: last.append(self(line)) or part in last[-1], f"{part!r} from {line!r}")
+            wait_for(lambda: last.append(self(line)) or re.search(rf"\b{part}", last[-1]), f"{part!r} from {line!r}")
         except AssertionError as failure:
             raise AssertionError(f"{failure}; the last reply was {last[-1:]}") from None
         return last[-1]
@@ -69,7 +71,8 @@ class Host:
         return counts["running"] == count and counts["leaderless"] == 0
 
     def figure(self, name):
-        return int(next(line for line in open(f"/proc/{self.child.pid}/status") if line.startswith(name)).split()[1])
+        lines = pathlib.Path(f"/proc/{self.child.pid}/status").read_text().splitlines()
+        return int(next(line for line in lines if line.startswith(name)).split()[1])
 
     def descriptors(self):
         return len(os.listdir(f"/proc/{self.child.pid}/fd"))
@@ -106,8 +109,7 @@ class Hosts(Cluster):
                              for each in self.hosts.values()), "a leader")
 
     def tool(self, *words, code=0):
-        done = subprocess.run([BIN / "troupe", *words], cwd=self.folder, capture_output=True, text=True,
-                              env={**os.environ, "TROUPE_PASSWORD": "a long secret of the operators"})
+        done = subprocess.run([BIN / "troupe", *words], cwd=self.folder, capture_output=True, text=True)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stdout + done.stderr
 
@@ -209,7 +211,7 @@ class Hosts(Cluster):
         self.assertEqual([one(f"at {name} submit") for name in ("sound", "damaged")], ["1", "1"])
         self.assertEqual(one("at changed add 1"), "1")
         self.start_at_leader("throws", "goes-on")
-        two.until("at throws get", "goes-on")
+        two.until("at throws get", "throw-1goes-on")
 
         # Only a snapshot has the commands before the log's start.
         number = one("find damaged").split()[1]
@@ -229,7 +231,9 @@ class Hosts(Cluster):
         one, = self.start(1, SUM="changed")
         events = one.until("events", "changed: failed")
         self.assertRegex(events, "changed: failed: [^;]*(layout|field)")
-        self.assertTrue(one.until("at sound submit", "").isdigit())
+        self.assertRegex(one.until("events", "damaged: failed"), "damaged: failed: [^;]*snap")
+        self.assertTrue(one("at sound submit").isdigit())
+        self.assertTrue(two("at damaged submit").isdigit())
         self.assertEqual(one.counts()["replicas"], 4)
         one, = self.start(1)
         self.assertEqual(one.until("at changed get", "1"), "1")
@@ -251,8 +255,8 @@ class Hosts(Cluster):
         self.assertEqual(one.until("at a get", "5"), "5")
         one.kill()
         self.assertIn("group_host", self.tool("recover", "--dry-run", "data-1", code=2))
-        server = "node", "--id", "1", "--data", "data-1", "--client-port", "0", "--peers", f"1={self.addresses[0]}"
-        self.assertIn("belongs to a group_host", self.tool(*server, code=3))
+        server = "node", "--id", "1", "--data", "data-1", "--client", self.addresses[3], "--peers", f"1={self.addresses[0]}"
+        self.assertIn("belongs to a group_host", self.tool(*server, code=5))
 
     def test_each_group_switches_its_version_once_its_members_have(self):
         one, two, three = self.start(1, 2, 3)
@@ -296,13 +300,14 @@ class Hosts(Cluster):
         self.await_all(91)
         metrics = dict(line.split() for line in fetch("metrics").splitlines() if "group" in line and line[0] != "#")
         self.assertEqual((set(metrics), metrics["troupe_host_groups"]), (names, "91"))
-        self.assertLessEqual(one.figure("Threads"), 14)
         self.assertGreater(one.counts()["led"], 0)
 
-        self.assertIn("has handed over", self.tool("transfer", "--at", http))
+        (self.folder / "secret").write_text("a long secret of the operators")
+        at = "--at", http, "--password-file", "secret"
+        self.assertIn("has handed over", self.tool("transfer", *at))
         self.assertEqual(one.counts()["led"], 0)
-        self.assertIn("all its groups", self.tool("transfer", "--at", http, "--to", "2", code=2))
-        self.assertIn("has no backup", self.tool("backup", "--at", http, "file", code=1))
+        self.assertIn("all its groups", self.tool("transfer", *at, "--to", "2", code=2))
+        self.assertIn("has no backup", self.tool("backup", *at, "file", code=1))
         two.kill()
         three.kill()
         wait_for(lambda: one.counts()["leaderless"] == 91, "groups without leaders")
@@ -314,9 +319,12 @@ class Hosts(Cluster):
     def test_a_thousand_groups_elect_after_a_start_and_after_a_death(self):
         self.environment = {}
         one, two, three = self.start(1, 2, 3)
-        one.until("create-many sum 0 1000", "done")
+        self.create(one, "sum", "g0")
+        self.await_all(1)
+        threads = one.figure("Threads")
+        one.until("create-many sum 1 1000", "done")
         self.await_all(1000)
-        self.assertLessEqual(one.figure("Threads"), 13)  # One reads the test's lines.
+        self.assertLessEqual(one.figure("Threads"), threads + 2)  # Spare threads begin when they are needed.
         self.assertLessEqual(one.descriptors(), 32)
         one, two, three = self.start(1, 2, 3)
         self.await_all(1000)

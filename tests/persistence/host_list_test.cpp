@@ -74,7 +74,8 @@ TEST_CASE("No flipped bit changes a host's list unnoticed") {
       const auto disk = sound.clone();
       disk->corrupt(path, at, std::string(1, static_cast<char>(bytes[at] ^ 1 << at % 8)));
       try {
-        CHECK((host_list{*disk, "data", true}.content() == list.content()));
+        const host_list found{*disk, "data", true};
+        CHECK((found.content() == list.content()));
       } catch (const storage_error&) {
         CHECK(part == 8192);
         ++refused;
