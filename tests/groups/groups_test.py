@@ -355,13 +355,14 @@ class Benchmark(Cluster):
         return sum(int(each.reply()) for each in self.hosts.values()) / seconds
 
     def cost_of_one_more(self, kind):
-        """Returns the median seconds from `create` to the first reply of a new group, which is then removed."""
-        one, times = self.hosts[1], []
-        for _ in range(21):
+        """Returns the median seconds from `create` to the first reply of a new group. Those groups are then removed."""
+        one, times, numbers = self.hosts[1], [], []
+        for i in range(21):
             began = time.monotonic()
-            number = one(f"create {kind} extra 123").split()[1]
-            one("at extra submit" if kind == "plain" else "at extra add 1")
+            numbers.append(one(f"create {kind} extra-{i} 123").split()[1])
+            one(f"at extra-{i} submit" if kind == "plain" else f"at extra-{i} add 1")
             times.append(time.monotonic() - began)
+        for number in numbers:
             one(f"remove {number}")
         return statistics.median(times)
 

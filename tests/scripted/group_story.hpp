@@ -594,7 +594,7 @@ private:
   }
 
   static constexpr const char* kind = "numbers";
-  static constexpr int most_segments = 40; ///< A run writes about twice as many.
+  static constexpr int most_segments = 40;
 
   const logger_guard guard_;
   log_listener log_{[this](std::string_view line) {
