@@ -330,6 +330,7 @@ bool share_runs(mutant one, mutant other) {
                       needs_shared_log(of),
                       of >= mutant::G1 && of <= mutant::G11,
                       of >= mutant::W1 && of <= mutant::W8,
+                      of >= mutant::X1 && of <= mutant::X12,
                       of >= mutant::H30 && of <= mutant::H34,
                       of == mutant::H35 || of == mutant::H36,
                       of == mutant::N24,

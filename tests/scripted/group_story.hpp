@@ -591,6 +591,12 @@ private:
     start(id);
     checker_.replace_disk(id, at(id).disk->disk());
     sleep(std::chrono::seconds{1});
+    // A member that lags gets frames from the new disk. Chance seldom lets one lag so far.
+    for (const auto& [group, replica] : at(asked).made) {
+      vote_reply early;
+      early.about = {group, id, asked, {}};
+      runtime_.tell(node_of(asked).inbox(), early);
+    }
   }
 
   static constexpr const char* kind = "numbers";
