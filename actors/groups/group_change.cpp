@@ -68,7 +68,7 @@ std::string why_too_old(const catalog& present, const change_request& joining, c
       + name_of_level(promised, known->levels.supported) + "; upgrade that host, and make a group of this kind there";
 }
 
-std::string why_host_stays(const catalog& present, const membership& hosts, peer_id host) {
+std::string why_host_stays(const catalog& present, const membership& hosts, peer_id host, bool is_replaced) {
   const auto* leaving = hosts.find(host);
   if (leaving == nullptr || TROUPE_MUTANT(host_leaves_with_majority))
     return {};
@@ -77,15 +77,19 @@ std::string why_host_stays(const catalog& present, const membership& hosts, peer
   for (const auto& [id, entry] : present.groups()) {
     const auto& members = entry.members;
     const auto stays = [&](peer_id each) { return each != host && hosts.has(each, members.find(each)->disk); };
-    if (members.has(host, leaving->disk) && members.ids().is_voter(host) && !is_quorum(members.ids(), stays)
-        && ++count == 1)
+    const bool needs_host = is_replaced
+        ? members.has(host, leaving->disk) && members.ids().is_voter(host) && !is_quorum(members.ids(), stays)
+        : members.find(host) != nullptr;
+    if (needs_host && ++count == 1)
       first = quoted_name(entry.name);
   }
   if (count == 0)
     return {};
-  return "the group " + first + (count > 1 ? " and " + text(count - 1) + " more" : "")
-      + " would lose the majority without " + host_name(host)
-      + "; first move those groups, or replace their members whose disks are lost, or remove them";
+  const auto groups = "the group " + first + (count > 1 ? " and " + text(count - 1) + " more" : "");
+  return is_replaced
+      ? groups + " would lose the majority without " + host_name(host)
+          + "; move those groups while that disk runs, or remove them if it is lost"
+      : groups + " would keep " + host_name(host) + " as a member; first move those groups to other hosts";
 }
 
 } // namespace troupe::groups

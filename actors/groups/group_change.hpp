@@ -21,8 +21,10 @@ namespace troupe::groups {
 [[nodiscard]] std::string why_too_old(const catalog& present, const change_request& joining, const std::string& kind,
                                       versioned_level promised);
 
-/// Returns why the disk of that host must stay: a group would lose its majority. Empty if it may go.
-[[nodiscard]] std::string why_host_stays(const catalog& present, const membership& hosts, peer_id host);
+/// Returns why the disk of that host must stay. Empty if it may go.
+/// A replacement must leave each group its majority. A removal needs a host that no group names.
+[[nodiscard]] std::string why_host_stays(const catalog& present, const membership& hosts, peer_id host,
+                                         bool is_replaced);
 
 /// Returns a group's name for a message, in quotes and without controls.
 [[nodiscard]] std::string quoted_name(std::string_view name);

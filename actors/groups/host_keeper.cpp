@@ -5,6 +5,7 @@
 #include "actors/groups/host_node.hpp"
 #include "actors/groups/kind_levels.hpp"
 #include "actors/groups/list_plan.hpp"
+#include "actors/groups/member_repairs.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/placement.hpp"
@@ -25,6 +26,8 @@ namespace {
 
 /// After a full disk or a refused call, the keeper tries again so often.
 constexpr auto keeper_retries_every = std::chrono::milliseconds{250};
+/// A group that has just moved may still be on its way into the catalog. So a refusal takes several looks.
+constexpr int looks_at_leaving_host = 4;
 
 /// A replica from `open_group` to the end of its peer.
 struct kept_replica {
@@ -59,12 +62,9 @@ public:
             [this](const store_promise& m) { note_promise(m); },
             [this](const link_sighting& m) { note_sighting(m); },
             [this](const change_group& m) { return change_members(m); },
-            [this](const check_leaving& m) { return check_host(m.host); },
+            [this](const check_leaving& m) { return check_host(m, make_response_promise(), looks_at_leaving_host); },
             [this](const watch_groups& m) { add_listener(m.listener); },
-            [this](deadline_due) {
-              is_retry_due_ = is_resting_ = false;
-              request_end_of_turn();
-            },
+            [this](deadline_due) { retry(); },
             [this](const host_attached& m) {
               monitor(root_ = m.root);
               port_ = m.other;
@@ -78,6 +78,7 @@ public:
     listeners_.clear();
     promises_.clear();
     calls_ = {};
+    next_looks_.clear();
     parts_ = {};
     disk_ = {};
     root_ = nullptr;
@@ -126,8 +127,24 @@ private:
       report_levels_of(kind);
     if (!is_resting_ && list_plan::is_current(catalog_, listed()))
       inform_catalog();
-    if ((is_resting_ || calls_.has_replied()) && !std::exchange(is_retry_due_, true))
+    for (const auto& [id, repair] : repairs_.step())
+      request_repair(id, repair);
+    const bool waits = is_resting_ || calls_.has_replied() || repairs_.has_ended() || !next_looks_.empty();
+    if (waits && !std::exchange(is_retry_due_, true))
       delayed_send(this, keeper_retries_every, deadline_due{});
+  }
+
+  void retry() {
+    is_retry_due_ = is_resting_ = false;
+    for (const auto id : repairs_.resume())
+      check_members(id);
+    look_again();
+    request_end_of_turn();
+  }
+
+  void look_again() {
+    for (const auto& look : std::exchange(next_looks_, {}))
+      look();
   }
 
   // Removals go first, because they free the space that the rest may need.
@@ -280,6 +297,9 @@ private:
     const auto founders = founders_of(spec, hosts_);
     if (founders)
       command_catalog(catalog::create({spec.kind, spec.name, *founders}), then);
+    else if (const auto* id = catalog_.find(spec.name);
+             has_read && id != nullptr && catalog_.find(*id)->kind == spec.kind)
+      then(result_of(*id)); // A founder may have retired since.
     else if (has_read)
       then({change_result::kind::not_done, founders.error()});
     else
@@ -299,10 +319,14 @@ private:
     });
   }
 
-  caf::response_promise check_host(peer_id host) {
-    auto asker = make_response_promise();
-    call_catalog(operation::query, {}, [this, asker, host](const catalog_calls::result& result) mutable {
-      asker.deliver(result ? why_host_stays(catalog_, hosts_, host) : result_of(result.error()).why);
+  caf::response_promise check_host(check_leaving asked, caf::response_promise asker, int looks) {
+    call_catalog(operation::query, {}, [=, this](const catalog_calls::result& result) mutable {
+      auto why =
+          result ? why_host_stays(catalog_, hosts_, asked.host, asked.is_replaced) : result_of(result.error()).why;
+      if (result && !why.empty() && looks > 1)
+        next_looks_.emplace_back([=, this] { check_host(asked, asker, looks - 1); });
+      else
+        asker.deliver(std::move(why));
     });
     return asker;
   }
@@ -400,6 +424,7 @@ private:
     groups_of_peers_[replica.peer.id()] = id;
     monitor(replica.peer);
     report_levels(replica);
+    check_members(id);
     const bool is_new = opened.found->log.vote.current_term == term_number{};
     send(switch_, replica_started{id, replica.listed.name, replica.peer, replica.listed.members, is_new});
     std::exchange(replica.asker, {}).deliver(group_opened{replica.peer, parts_.session.start + replica.opening});
@@ -483,6 +508,7 @@ private:
     if (std::exchange(is_stopping_, true))
       return;
     calls_.close();
+    look_again();
     for (auto& [id, replica] : replicas_)
       if (replica.peer)
         send(replica.peer, stop_peer{});
@@ -506,7 +532,9 @@ private:
 
   void note_members(const members_learned& learned) {
     if (learned.id == group_id{}) {
-      hosts_ = learned.members;
+      if (std::exchange(hosts_, learned.members).version != hosts_.version)
+        for (const auto& [id, replica] : replicas_)
+          check_members(id);
       return;
     }
     adopt(learned.id, learned.members);
@@ -523,7 +551,27 @@ private:
       return false;
     found->second.listed.members = members;
     report_levels(found->second);
+    check_members(id);
     return true;
+  }
+
+  void check_members(group_id id) {
+    if (const auto found = replicas_.find(id); found != replicas_.end() && found->second.peer)
+      repairs_.note(id, found->second.listed.members, hosts_);
+    request_end_of_turn();
+  }
+
+  void request_repair(group_id id, const change_request& repair) {
+    const auto end = [this, id](bool is_unknown) {
+      repairs_.end(id, is_unknown);
+      request_end_of_turn();
+    };
+    const auto found = replicas_.find(id);
+    if (found == replicas_.end() || !found->second.peer)
+      return end(false);
+    request(untyped(found->second.peer), caf::infinite, repair)
+        .then([end](const change_outcome& m) { end(m.result.what == change_result::kind::unknown); },
+              [end](const caf::error&) { end(false); });
   }
 
   void note_promise(const store_promise& promise) {
@@ -572,7 +620,9 @@ private:
   bool is_resting_ = false; ///< A write or a call has failed, and waits for the timer.
   bool is_retry_due_ = false;
   std::map<group_id, membership> unrecorded_;
-  std::size_t informing_ = 0; ///< Calls of `inform_catalog` that are under way.
+  member_repairs repairs_;
+  std::vector<std::function<void()>> next_looks_; ///< Of `check_host`.
+  std::size_t informing_ = 0;                     ///< Calls of `inform_catalog` that are under way.
 
   std::map<group_id, kept_replica> replicas_;
   std::unordered_map<caf::actor_id, group_id> groups_of_peers_; ///< Looked up only.

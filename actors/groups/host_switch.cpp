@@ -305,7 +305,8 @@ private:
       else
         asker.deliver(change_outcome{{change_result::kind::not_done, why_not}});
     };
-    return ask_first<std::string>(keeper_, check_leaving{change.id}, pass_on);
+    const check_leaving question{change.id, change.what == change_request::kind::replace};
+    return ask_first<std::string>(keeper_, question, pass_on);
   }
 
   caf::response_promise hand_over_groups() {

@@ -84,6 +84,7 @@ struct list_report {
 /// To the keeper: may that host's disk go? The reply says why not, or is empty.
 struct check_leaving {
   peer_id host;
+  bool is_replaced = false;
 };
 
 /// From a peer's `on_fatal` to the keeper.

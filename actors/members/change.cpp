@@ -137,8 +137,9 @@ change_step plan_change(const membership& present, const change_request& request
   if (request.begun_with > 0 && one != nullptr && one->since > request.begun_with
       && one->ticket_hash != request.ticket_hash)
     return refused_step("another command has invited " + node_name(request.id) + " meanwhile");
+  const bool is_other_disk = request.disk != uuid{} && one != nullptr && one->disk != request.disk;
   if (request.checked_with && one != nullptr && !one->is_invited()
-      && (request.what == goal::remove || one->ticket_hash != request.ticket_hash)
+      && (request.what == goal::remove || one->ticket_hash != request.ticket_hash || is_other_disk)
       && present.version != std::max(*request.checked_with, request.begun_with))
     return refused_step("the members have changed meanwhile; see troupe status, and give the command again");
   const bool may_be_gone = request.what == goal::remove || request.what == goal::replace;

@@ -65,7 +65,8 @@ public:
   [[nodiscard]] group_result remove(group_id id);
 
   /// Changes the hosts, as `node::change_members` does. A group's own `change_members` then moves that group.
-  /// A host is not removed or replaced if a group would lose its majority.
+  /// A disk is replaced only if each group keeps its majority. Its groups then take the new disk by themselves.
+  /// A host is removed only once no group has it as a member.
   [[nodiscard]] change_result change_members(const member_change& change);
   /// Hands over the catalog and each group that this host leads, unless it is that group's only voter.
   /// The result is `done` once all have new leaders. Otherwise it names one that has none.

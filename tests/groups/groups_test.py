@@ -193,11 +193,13 @@ class Hosts(Cluster):
         three.kill()
         shutil.rmtree(self.folder / "data-3")
         self.assertRegex(one("change replace 3"), '^not_done the group "small" would lose the majority')
+        self.assertRegex(two("change remove 1"), '^not_done the group "small" would keep host 1')
         one.until(f"remove {small}", "done")
         three, = self.start(3, TICKET=one.until("change replace 3", "done ").split()[1])
         for name in "ab":
-            two.until(f"at {name} change replace 3", "done")
             three.until(f"at {name} state", "voters 2 3 4")
+        two.until("change remove 1", "done")
+        self.assertRegex(two("create sum a 123"), "^done 1 2 3 4$")
         two.kill()
         self.assertEqual((three("at a add 1"), three.until("at b get", "x")), ("6", "x"))
 

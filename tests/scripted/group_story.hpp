@@ -415,10 +415,7 @@ private:
       if (std::exchange(at(id).version, 2) != 2)
         kill(id);
     heal();
-    for (int round = 0; round < 3; ++round) {
-      repair_groups();
-      sleep(std::chrono::seconds{3});
-    }
+    sleep(std::chrono::seconds{9});
     for (const auto& [group, entry] : catalog_.groups())
       check_group(group, entry.members);
     for (const auto id : ids_) {
@@ -590,13 +587,16 @@ private:
     links_.invite(id, outcome.members, secret);
     start(id);
     checker_.replace_disk(id, at(id).disk->disk());
-    sleep(std::chrono::seconds{1});
+    runtime_.run_until(runtime_.now() + std::chrono::seconds{1}, [&] {
+      return members_at_peers_[node_of(asked).inbox().id()].version >= outcome.members.version;
+    });
     // A member that lags gets frames from the new disk. Chance seldom lets one lag so far.
     for (const auto& [group, replica] : at(asked).made) {
       vote_reply early;
       early.about = {group, id, asked, {}};
       runtime_.tell(node_of(asked).inbox(), early);
     }
+    sleep(std::chrono::milliseconds{chance_.below(200)});
   }
 
   static constexpr const char* kind = "numbers";
