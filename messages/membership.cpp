@@ -6,7 +6,7 @@
 
 #include <algorithm>
 #include <array>
-#include <format>
+#include <cstdio>
 
 namespace troupe {
 
@@ -158,9 +158,9 @@ std::optional<join_ticket> parse_ticket(std::string_view text) {
 }
 
 std::string to_hex(std::string_view bytes) {
-  std::string digits;
-  for (const unsigned char each : bytes)
-    digits += std::format("{:02x}", each);
+  std::string digits(2 * bytes.size(), '0');
+  for (std::size_t i = 0; i < bytes.size(); ++i) // `std::format` would need a newer libgcc_s than Debian's.
+    static_cast<void>(std::snprintf(&digits[2 * i], 3, "%02x", static_cast<unsigned char>(bytes[i])));
   return digits;
 }
 

@@ -1,6 +1,6 @@
 #include "troupe/uuid.hpp"
 
-#include <format>
+#include "messages/membership.hpp"
 
 namespace troupe {
 
@@ -20,7 +20,7 @@ std::string to_string(const uuid& id) {
   for (std::size_t i = 0; i < id.bytes.size(); ++i) {
     if (dash_before(i))
       text += '-';
-    text += std::format("{:02x}", id.bytes[i]);
+    text += to_hex(std::string(1, static_cast<char>(id.bytes[i])));
   }
   return text;
 }

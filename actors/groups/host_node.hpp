@@ -31,7 +31,7 @@ struct host_parts {
 /// Call `prepare` for the parts of group 0's peer, make that, `attach` it, and give `inbox` to the links.
 class host_node {
 public:
-  host_node(caf::actor_system& system, host_parts parts) : system_{system}, parts_{std::move(parts)} {}
+  host_node(caf::actor_system& system, host_parts parts) : system_{system}, parts_(std::move(parts)) {}
 
   /// Recovers group 0, and turns `root.store` into the shared disk. Call `stop` also if this throws.
   void prepare(peer_parts& root, level_parts& levels);

@@ -273,7 +273,7 @@ private:
 
   /// Asks another actor on behalf of the present asker. `on_end` replies for what is still open then.
   template <class Reply>
-  caf::response_promise ask_first(const auto& whom, auto question, auto then) {
+  caf::response_promise ask_first(const auto& whom, auto question, const auto& then) {
     const auto number = ++last_question_;
     request(whom, caf::infinite, std::move(question))
         .then([this, number, then](Reply& reply) { then(reply, askers_.extract(number).mapped()); },

@@ -25,7 +25,7 @@ public:
   /// Makes one attempt at one of `servers`. If that fails, `then` gets nothing, and the next one goes to another
   /// server.
   template <class Reply>
-  void call(const server_names& servers, auto request, std::function<void(std::optional<Reply>)> then) {
+  void call(const server_names& servers, const auto& request, const std::function<void(std::optional<Reply>)>& then) {
     auto& known = groups_[servers];
     const auto fail = [&known, tried = known.turn, then](const caf::error& why) {
       known.turn = std::max(known.turn, tried + 1);

@@ -60,9 +60,9 @@ void change_together(tester& test, const std::function<std::vector<change>(group
   std::vector<caf::actor> clerks(10);
   std::ranges::generate(clerks, [&] { return test.add_clerk(); });
   for (std::size_t step = 0; step < changes_of(0).size(); ++step) {
-    std::vector<std::shared_ptr<std::optional<configuration>>> replies;
+    std::vector<std::shared_ptr<std::optional<configuration>>> replies(10);
     for (group_number i = 0; i < 10; ++i)
-      replies.push_back(test.begin<configuration>(changes_of(i)[step], clerks[i]));
+      replies[i] = test.begin<configuration>(changes_of(i)[step], clerks[i]);
     const auto has_come = [](const auto& reply) { return reply->has_value(); };
     REQUIRE(test.world.run_until([&] { return std::ranges::all_of(replies, has_come); }, 60s));
   }

@@ -69,7 +69,7 @@ void run_client(caf::actor_system& system, const server_names& controllers) {
   const auto own = system.spawn<clerk>(std::uint64_t{dice()} << 32 | dice(), controllers, directory{connect});
   // The actor system ends only after the clerk.
   caf::actor_cast<caf::actor>(self)->attach_functor([own] { caf::anon_send_exit(own, caf::exit_reason::kill); });
-  const auto ask = [&](auto request, auto print) {
+  const auto ask = [&](const auto& request, auto print) {
     self->request(own, std::chrono::minutes{1}, request).receive(print, [](const caf::error&) {
       throw std::runtime_error{"no reply in a minute, and a write may yet run. Has a group joined, and does it run?"};
     });

@@ -60,7 +60,7 @@ protected:
   }
 
   /// Replies with `look()`, once the state has every command that was committed before the present request.
-  caf::response_promise read(std::function<Reply()> look) {
+  caf::response_promise read(const std::function<Reply()>& look) {
     auto reply = make_response_promise();
     request(troupe::controls_of(peer_), caf::infinite, troupe::read_barrier{})
         .then(

@@ -80,7 +80,7 @@ public:
 
   /// Sends a request to a clerk, and lets no time pass. The reply appears in the result.
   template <class Reply>
-  std::shared_ptr<std::optional<Reply>> begin(auto request, const caf::actor& by) {
+  std::shared_ptr<std::optional<Reply>> begin(const auto& request, const caf::actor& by) {
     auto reply = std::make_shared<std::optional<Reply>>();
     spawn([=](caf::event_based_actor* self) {
       self->request(by, caf::infinite, request).then([reply](const Reply& m) { *reply = m; });
@@ -89,7 +89,7 @@ public:
   }
 
   /// Sends a `change` or a `query` through a clerk, and waits for the reply.
-  configuration ask(auto request, const caf::actor& by = {}) {
+  configuration ask(const auto& request, const caf::actor& by = {}) {
     const auto reply = begin<configuration>(request, by ? by : clerk_);
     require(world.run_until([&] { return reply->has_value(); }, 60s), "the controller has not replied in a minute");
     return **reply;
@@ -100,7 +100,7 @@ public:
   configuration leave(const std::vector<group_number>& groups) { return ask(change{.leaving = groups}); }
 
   /// Starts a client, which pauses between its operations. They enter the history.
-  void start(script next, troupe::duration pause = {}, caf::actor by = {}) {
+  void start(const script& next, troupe::duration pause = {}, caf::actor by = {}) {
     ++running_;
     spawn([this, next, pause, by = by ? by : add_clerk()](caf::event_based_actor* self) -> caf::behavior {
       self->send(self, caf::update_atom_v);

@@ -3,7 +3,7 @@
 #include "actors/support/characters.hpp"
 
 #include <algorithm>
-#include <format>
+#include <cstdio>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -256,8 +256,8 @@ std::string printable(std::string_view words) {
     words.remove_prefix(bytes.size());
     if (code && is_fit(*code))
       out += bytes;
-    else if (code && bytes.size() > 1)
-      out += std::format("\\u{{{:04x}}}", std::uint32_t{*code});
+    else if (char escape[16]; code && bytes.size() > 1)
+      out.append(escape, static_cast<std::size_t>(std::snprintf(escape, sizeof escape, "\\u{%04x}", unsigned{*code})));
     else
       out += escape_controls(bytes);
   }

@@ -239,9 +239,9 @@ private:
   std::string create_many(const std::string& kind, int first, int last) {
     std::array<group_result, 16> results;
     {
-      std::vector<std::jthread> threads;
+      std::array<std::jthread, results.size()> threads;
       for (std::size_t own = 0; own < results.size(); ++own)
-        threads.emplace_back([&, own] {
+        threads.at(own) = std::jthread([&, own] {
           results.at(own).what = change_result::kind::done;
           for (auto i = first + static_cast<int>(own); i < last && results.at(own).is_done(); i += results.size())
             results.at(own) = host_.create(spec_of(kind, 'g' + std::to_string(i), "123"));

@@ -34,6 +34,10 @@ std::ptrdiff_t count_threads() {
   return std::distance(std::filesystem::directory_iterator{"/proc/self/task"}, {});
 }
 
+std::set<std::filesystem::path> list_threads() {
+  return {std::filesystem::directory_iterator{"/proc/self/task"}, {}};
+}
+
 struct view_by final : state_view {
   explicit view_by(std::function<std::string()> given) : next{std::move(given)} {}
   std::string next_chunk() override { return next(); }
@@ -200,7 +204,7 @@ TEST_CASE("A state of many tiny chunks is built again whole, and a scheduled dis
   for (const auto where : {placement::detached, placement::scheduled}) {
     real_disk disk{where};
     disk.read_old_entries();
-    const auto threads = count_threads();
+    const auto before = list_threads(); // One of them may be about to end.
     std::string wanted;
     disk.write(std::make_shared<view_by>([&wanted, next = 0]() mutable {
       auto chunk = next < 200'000 ? std::to_string(next++) : std::string{};
@@ -212,7 +216,8 @@ TEST_CASE("A state of many tiny chunks is built again whole, and a scheduled dis
       const auto all = read_all(chunks);
       CHECK((all == wanted));
       CHECK(all.capacity() < wanted.size() + 100); // The buffer has not grown in steps.
-      CHECK(count_threads() == threads + (where == placement::detached ? 1 : 0));
+      const auto is_new = [&](const auto& each) { return !before.contains(each); };
+      CHECK(std::ranges::count_if(list_threads(), is_new) == (where == placement::detached ? 1 : 0));
     });
     CHECK(disk.receive<state_built>().state);
   }

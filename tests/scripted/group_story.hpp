@@ -178,7 +178,7 @@ private:
 
   /// Sends a request from outside. `then` runs when no actor plays.
   template <class Reply>
-  void ask(const auto& whom, auto request, std::function<void(const Reply&)> then = {}) {
+  void ask(const auto& whom, auto request, const std::function<void(const Reply&)>& then = {}) {
     runtime_.post_raw(caf::actor_cast<caf::strong_actor_ptr>(whom), caf::make_message(std::move(request)),
                       [this, then](const caf::message& reply) {
                         if (then && reply.match_elements<Reply>())
@@ -266,9 +266,9 @@ private:
   }
 
   /// Runs `act` after a while, unless that host has ended by then.
-  void later(peer_id id, duration most, std::function<void()> act) {
+  void later(peer_id id, duration most, const std::function<void()>& act) {
     runtime_.after(duration{chance_.below(static_cast<std::uint64_t>(most.count()))},
-                   [this, id, life = at(id).life, act = std::move(act)] {
+                   [this, id, life = at(id).life, act] {
                      if (node_of(id).alive() && at(id).life == life)
                        act();
                    });

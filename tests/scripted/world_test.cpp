@@ -92,9 +92,9 @@ TEST_CASE_FIXTURE(two_clusters, "Requests and replies between clusters suffer th
 }
 
 TEST_CASE_FIXTURE(two_clusters, "Messages to another cluster keep their order, and a lost reply is a timeout") {
-  std::vector<std::string> sent;
-  for (int i = 0; i < 50; ++i)
-    sent.push_back(std::to_string(i));
+  std::vector<std::string> sent(50);
+  for (std::size_t i = 0; i < sent.size(); ++i)
+    sent[i] = std::to_string(i);
   for (const auto& each : sent)
     static_cast<void>(east.start(each, east.leader()));
   world.advance(1s);
