@@ -257,7 +257,8 @@ class Hosts(Cluster):
         self.assertEqual(one.until("at a get", "5"), "5")
         one.kill()
         self.assertIn("group_host", self.tool("recover", "--dry-run", "data-1", code=2))
-        server = "node", "--id", "1", "--data", "data-1", "--client", self.addresses[3], "--peers", f"1={self.addresses[0]}"
+        server = "node", "--id", "1", "--data", "data-1", "--client", self.addresses[3]
+        server += "--peers", f"1={self.addresses[0]}"
         self.assertIn("belongs to a group_host", self.tool(*server, code=5))
 
     def test_each_group_switches_its_version_once_its_members_have(self):
