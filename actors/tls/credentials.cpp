@@ -39,21 +39,17 @@ bool is_signed_by_one_of(X509_CRL& list, const std::vector<owned<X509>>& signers
   return is_signed;
 }
 
-/// Returns the intermediate certificate among `candidates` that has signed `certificate` and has not expired, or null.
-/// One that is not valid yet is the second choice: the clock may be late at boot.
-X509* intermediate_above(X509& certificate, const std::vector<owned<X509>>& candidates) {
-  X509* found = nullptr;
-  for (const auto& each : candidates) {
+/// Returns the intermediate certificate among `candidates` that has signed `certificate`, or null.
+/// It is valid now, or else only later if `is_early`.
+X509* intermediate_above(X509& certificate, const std::vector<owned<X509>>& candidates, bool is_early) {
+  const auto found = std::ranges::find_if(candidates, [&](const auto& each) {
     const int now_is = X509_cmp_timeframe(nullptr, X509_get0_notBefore(each.get()), X509_get0_notAfter(each.get()));
-    if (now_is > 0 || X509_self_signed(each.get(), 0) != 0 || X509_check_issued(each.get(), &certificate) != X509_V_OK
-        || X509_verify(&certificate, X509_get0_pubkey(each.get())) != 1)
-      continue;
-    found = each.get();
-    if (now_is == 0)
-      break;
-  }
+    return (is_early ? now_is < 0 : now_is == 0) && X509_self_signed(each.get(), 0) == 0
+        && X509_check_issued(each.get(), &certificate) == X509_V_OK
+        && X509_verify(&certificate, X509_get0_pubkey(each.get())) == 1;
+  });
   ERR_clear_error();
-  return found;
+  return found == candidates.end() ? nullptr : found->get();
 }
 
 } // namespace
@@ -89,14 +85,23 @@ struct credentials::parts {
     ca_expires_first = expires_at < expiry_of(*chain.front());
   }
 
+  /// An intermediate that is not valid yet is the last choice: the clock may be late at boot.
+  [[nodiscard]] X509* next_above(X509& certificate) const {
+    for (const bool is_early : {false, true})
+      for (const auto* candidates : {&chain, &authorities})
+        if (auto* found = intermediate_above(certificate, *candidates, is_early))
+          return found;
+    return nullptr;
+  }
+
   /// Also sends the intermediates that only the CA file has, since the other end may trust just the root.
   /// OpenSSL's automatic chain would end at the first of them, and would be built for each handshake.
   void complete_chain() const {
     std::set<const X509*> visited; // Two CAs may have signed each other.
     for (auto* last = chain.front().get(); last != nullptr && visited.insert(last).second;) {
-      auto* sent_already = intermediate_above(*last, chain);
-      last = sent_already != nullptr ? sent_already : intermediate_above(*last, authorities);
-      if (sent_already == nullptr && last != nullptr && !visited.contains(last)
+      last = next_above(*last);
+      if (last != nullptr && !visited.contains(last)
+          && !std::ranges::contains(chain, last, [](const auto& each) { return each.get(); })
           && SSL_CTX_add1_chain_cert(context.get(), last) != 1)
         throw tls_error{ca_path + " cannot be used: " + take_error()};
     }

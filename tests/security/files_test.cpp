@@ -123,6 +123,11 @@ TEST_CASE("an intermediate CA that is not valid yet is sent, unless a valid one 
     REQUIRE(sk_X509_num(sent) == 1);
     CHECK((X509_cmp(sk_X509_value(sent, 0), later.get()) == 0) == (middles == "later"));
   }
+  REQUIRE(shell_succeeds(in, "cat node.crt later >renewed.crt && cat root.crt valid >trusted"));
+  const tls::credentials renewed{tls_files{in / "renewed.crt", in / "node.key", in / "trusted"}};
+  STACK_OF(X509)* sent = nullptr;
+  SSL_CTX_get0_chain_certs(renewed.context(), &sent);
+  CHECK(sk_X509_num(sent) == 2);
 }
 
 TEST_CASE("TLS files that cannot work are refused with the file and the remedy") {
