@@ -159,8 +159,15 @@ cluster_connection::result tool_client::call_any(const std::vector<std::string>&
 
 std::variant<node_status, no_status> tool_client::poll_status(instant deadline) {
   auto status = status_in(call_any({"TROUPE", "STATUS"}, deadline).replies.front());
-  if (const auto* known = std::get_if<node_status>(&status); known != nullptr && known->leader == nobody)
+  const auto* known = std::get_if<node_status>(&status);
+  if (known == nullptr || known->leader != nobody) {
+    leaderless_since_.reset();
+  } else if (!leaderless_since_) {
+    leaderless_since_ = now();
+  } else if (now() - *leaderless_since_ >= share_of(timeout_, nodes_.addresses().size()) / 2) {
+    leaderless_since_.reset();
     nodes_.move_to(nodes_.position() + 1);
+  }
   return status;
 }
 

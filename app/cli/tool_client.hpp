@@ -49,7 +49,8 @@ public:
   /// It must be harmless to repeat.
   [[nodiscard]] cluster_connection::result call_any(const std::vector<std::string>& command, instant deadline);
 
-  /// Returns a status for a subcommand that waits. After a node without a leader, the next call asks another.
+  /// Returns a status for a subcommand that waits. It leaves a node that has had no leader for half its share of
+  /// the timeout. Not at once: a hand-over has such a moment, and the next node may hang.
   [[nodiscard]] std::variant<node_status, no_status> poll_status(instant deadline);
 
   /// Returns the address of the chosen node.
@@ -67,6 +68,7 @@ private:
   duration timeout_;
   server_access access_;
   http_use http_use_ = http_use::none;
+  std::optional<instant> leaderless_since_; ///< Of the chosen node, by `poll_status`.
 };
 
 } // namespace troupe

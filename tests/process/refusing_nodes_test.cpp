@@ -1,6 +1,10 @@
 // Nodes that refuse their clients: one that is removed, and one of several in --at.
+#include "actors/link/socket.hpp"
 #include "tests/process/disk_faults.hpp"
 #include "tests/process/growing_cluster.hpp"
+
+#include <poll.h>
+#include <unistd.h>
 
 #include <future>
 #include <set>
@@ -55,6 +59,19 @@ TEST_CASE("A removed node with shards sends its clients elsewhere") {
   all.join(4, 1);
   all.set(peer_id{1}, "k", "v");
   remove_under_a_client(all, 4);
+}
+
+TEST_CASE("A transfer stays with its node during the hand-over, since the next one of --at may hang") {
+  growing_cluster all{3, {"--segment-size", "1MiB"}};
+  const auto silent = std::get<listening_sockets>(listen_on({"127.0.0.1", 0}));
+  for (int round = 0; round < 3; ++round) {
+    const auto at =
+        to_string(all.node(all.await_leader().value()).client) + ",127.0.0.1:" + std::to_string(silent.port);
+    require_end(run_to_end({"transfer", "--at", at, "--timeout", "60s"}), 0, "leads");
+  }
+  pollfd callers{silent.sockets.front(), POLLIN, 0};
+  CHECK(::poll(&callers, 1, 0) == 0);
+  ::close(callers.fd);
 }
 
 TEST_CASE("Each verb moves on from a node of --at that refuses it") {
