@@ -20,11 +20,11 @@ constexpr std::string_view utf8_mark = "\xef\xbb\xbf";
 constexpr std::string_view little_endian_mark = "\xff\xfe";
 constexpr std::string_view big_endian_mark = "\xfe\xff";
 
-/// Returns the text behind the mark, or nothing if it is cut short or no UTF-16.
-std::optional<std::string> from_utf16(std::string bytes) {
+/// Returns the text behind the mark, or why there is none.
+file_contents from_utf16(std::string bytes) {
   const auto converter = ::iconv_open("UTF-8", "UTF-16");
   if (reinterpret_cast<std::intptr_t>(converter) == -1)
-    return std::nullopt;
+    return {"", "is UTF-16, for which this system's C library lacks its gconv module; save it as UTF-8"};
   std::string text(2 * bytes.size(), '\0');
   auto* from = bytes.data();
   auto* to = text.data();
@@ -32,7 +32,9 @@ std::optional<std::string> from_utf16(std::string bytes) {
   auto room = text.size();
   ::iconv(converter, &from, &left, &to, &room);
   ::iconv_close(converter);
-  return left == 0 ? std::optional{text.substr(0, text.size() - room)} : std::nullopt;
+  if (left != 0)
+    return {"", "begins as UTF-16 does and does not go on so; save it as UTF-8"};
+  return {text.substr(0, text.size() - room), std::nullopt};
 }
 
 void end_lines_alike(std::string& text) {
@@ -71,10 +73,9 @@ file_contents as_plain_text(file_contents bytes) {
     return bytes;
   auto& text = bytes.text;
   if (text.starts_with(little_endian_mark) || text.starts_with(big_endian_mark)) {
-    auto read = from_utf16(text);
-    if (!read)
-      return {"", "begins as UTF-16 does and does not go on so; save it as UTF-8"};
-    text = std::move(*read);
+    bytes = from_utf16(text);
+    if (bytes.wrong)
+      return bytes;
   } else if (text.starts_with(utf8_mark)) {
     text.erase(0, utf8_mark.size());
   }
