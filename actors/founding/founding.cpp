@@ -204,7 +204,8 @@ std::string founding::trouble_with(peer_id member) const {
       return lists + ": give this node that cluster's list of peers";
     return lists + ": keep that cluster's data. To join it, stop this node, run troupe member add "
         + std::to_string(me_.self.value()) + ' ' + members_.at(me_.self)
-        + " --at CLIENT-ADDRESS-OF-A-MEMBER --ticket FILE, and start this node with the ticket";
+        + " --at CLIENT-ADDRESS-OF-A-MEMBER --ticket FILE, and start this node with the ticket. "
+          "If it has a ticket already, only --ticket is missing";
   }
   if (!refusal.empty())
     return name + " refuses this node: " + refusal;
