@@ -1,4 +1,5 @@
 // What an entry may cost, and which replicas run its reads.
+#include "app/kv/channel_table.hpp"
 #include "app/kv/hash.hpp"
 #include "app/store/execute.hpp"
 #include "app/store/waiting_calls.hpp"
@@ -175,6 +176,11 @@ TEST_CASE("From level 7 on, a key that is named again and again is walked once, 
   two.write({"sadd", "small", "a"});
   two.write({"zadd", "zset", "1", large});
   two.write(with({"rpush", "list"}, {"a"}, 1000));
+  std::string patterns;
+  kv::append_subscriptions_head(patterns, {1, 1, 1}, true);
+  for (int i = 0; i < 3000; ++i)
+    kv::append_argument(patterns, "+p*?" + std::to_string(i) + "x*");
+  two.apply(patterns);
   const std::pair<line, std::string_view> costly[] = {
       {with({"sunionstore", "to"}, {"set"}, 1000), ":1"},
       {with({"sinterstore", "to"}, {"set"}, 1000), ":1"},
@@ -183,6 +189,7 @@ TEST_CASE("From level 7 on, a key that is named again and again is walked once, 
       {with({"zunionstore", "to", "1000"}, {"zset"}, 1000), too_costly},
       {with({"zinterstore", "to", "1000"}, {"zset"}, 1000), too_costly},
       {{"sort", "list", "get", large + "*", "alpha", "store", "to"}, too_costly},
+      {{"publish", large.substr(0, 60'000), "message"}, too_costly},
   };
   for (const auto& [words, expected] : costly) {
     CAPTURE(words.front());
