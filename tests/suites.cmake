@@ -8,6 +8,21 @@ function(troupe_suite_needs name)
   endif()
 endfunction()
 
+# Adds each test of that class in a Python file as "TITLE: its name". Further arguments follow the folder of programs.
+function(troupe_python_tests title label file class)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+  file(STRINGS ${file} cases REGEX "^    def test_")
+  list(TRANSFORM cases REPLACE "^    def (test_[a-z0-9_]+).*" "\\1")
+  foreach(case IN LISTS cases)
+    string(REGEX REPLACE "^test_|_" " " name "${case}")
+    add_test(NAME "${title}:${name}"
+             COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/migration python3 -B
+                     ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${ARGN} -v ${class}.${case})
+    set_tests_properties("${title}:${name}" PROPERTIES TIMEOUT 900 LABELS ${label}
+                         SKIP_REGULAR_EXPRESSION "this test needs")
+  endforeach()
+endfunction()
+
 # `troupe_tests` adds each doctest program to its suite. These suites have none, or need more.
 troupe_suite_needs(scripted kv_test shard_test)
 if(NOT TROUPE_PROGRAM)
