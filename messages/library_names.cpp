@@ -47,6 +47,7 @@ constexpr renaming library_names[] = {
     {"run troupe upgrade finish", "raise config.max_feature_level on all hosts"},
     {"see troupe upgrade finish", "raise config.max_feature_level on all hosts"},
     {"run troupe transfer", "call transfer"},
+    {"lost for good, see troupe recover)", "lost for good, see docs/develop/production.md)"},
     {"troupe restore", "node::restore"},
     {"troupe shard repair --help", "shard_change::kind::repair"},
     {"troupe shard status", "read_map"},

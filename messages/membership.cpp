@@ -92,6 +92,10 @@ bool membership::has_removed(const uuid& disk) const {
   return std::any_of(removed.begin(), removed.end(), [&](const auto& each) { return each.disk == disk; });
 }
 
+bool membership::awaits_disk(peer_id id) const {
+  return std::ranges::any_of(removed, [id](const auto& each) { return each.id == id && each.awaits_disk; });
+}
+
 std::string_view name_of(member_role role) {
   constexpr std::array names{"invited", "catching-up", "learner", "voter", "leaving"};
   return names.at(static_cast<std::size_t>(role));
@@ -104,12 +108,13 @@ std::string encode(const membership& members) {
   for (const auto& [id, one] : members.members) {
     put_member(out, {id, one.disk, one.address});
     out.put(one.since).text(one.ticket_hash);
-    out.put(static_cast<std::uint8_t>((one.votes ? 1 : 0) | (one.voted ? 2 : 0) | (one.stays_learner ? 4 : 0)));
+    out.put(static_cast<std::uint8_t>((one.votes ? 1 : 0) | (one.voted ? 2 : 0) | (one.stays_learner ? 4 : 0)
+                                      | (one.awaits_disk ? 8 : 0)));
   }
   out.put(static_cast<std::uint16_t>(members.removed.size()));
   for (const auto& each : members.removed) {
     put_member(out, each);
-    out.flag(each.was_learner);
+    out.put(static_cast<std::uint8_t>((each.was_learner ? 1 : 0) | (each.awaits_disk ? 8 : 0)));
   }
   return bytes;
 }
@@ -129,10 +134,13 @@ std::optional<membership> decode_founders_or_members(std::string_view bytes) {
     one.votes = (flags & 1) != 0;
     one.voted = (flags & 2) != 0;
     one.stays_learner = (flags & 4) != 0;
+    one.awaits_disk = (flags & 8) != 0;
   }
   for (auto left = in.take<std::uint16_t>(); left > 0 && in.sound(); --left) {
-    read.removed.push_back(take_member(in));
-    read.removed.back().was_learner = in.flag();
+    auto& one = read.removed.emplace_back(take_member(in));
+    const auto flags = in.take<std::uint8_t>();
+    one.was_learner = (flags & 1) != 0;
+    one.awaits_disk = (flags & 8) != 0;
   }
   const bool is_sound = bytes.size() <= most_membership_bytes && !read.members.contains(nobody)
       && !read.ids().incoming.empty() && encode(read) == bytes;

@@ -5,9 +5,10 @@
 ///
 ///     u64 cluster id | u64 version
 ///     u16 count | per member, by id:  u64 id | disk | address | u64 since | ticket's hash | u8 flags
-///     u16 count | per removed member, oldest first:  u64 id | disk | address | u8 whether it was a learner
+///     u16 count | per removed member, oldest first:  u64 id | disk | address | u8 flags
 ///
-/// Flags: 1 votes in the new configuration, 2 in the old one (joint consensus only), 4 stays a learner.
+/// A member's flags: 1 votes in the new configuration, 2 in the old one (joint consensus only), 4 stays a learner.
+/// A removed member's: 1 was a learner. Only groups on hosts have the flag 8, `awaits_disk`, in both.
 #pragma once
 
 #include "troupe/configuration.hpp"
@@ -34,6 +35,7 @@ struct member_record {
   bool votes = false;
   bool voted = false; ///< In the old configuration of a joint one.
   bool stays_learner = false;
+  bool awaits_disk = false; ///< It leaves, and its host's new disk is to follow.
 
   [[nodiscard]] bool is_invited() const { return disk == uuid{} && !ticket_hash.empty(); }
   friend bool operator==(const member_record&, const member_record&) = default;
@@ -44,6 +46,7 @@ struct removed_member {
   uuid disk;
   std::string address;
   bool was_learner = false; ///< For good: the disk that replaces it is one, too.
+  bool awaits_disk = false; ///< Its host's new disk is to follow, and has not yet.
   friend bool operator==(const removed_member&, const removed_member&) = default;
 };
 
@@ -65,6 +68,8 @@ struct membership {
   [[nodiscard]] bool is_joint() const;
   [[nodiscard]] bool has(peer_id id, const uuid& disk) const;
   [[nodiscard]] bool has_removed(const uuid& disk) const;
+  /// Returns whether that id is between the two steps of its replacement.
+  [[nodiscard]] bool awaits_disk(peer_id id) const;
 
   friend bool operator==(const membership&, const membership&) = default;
 };

@@ -219,6 +219,7 @@ constexpr std::array rows{
     mutant_row{mutant::X10, "X10", "a host publishes a kind's version that it has not promised", "-"},
     mutant_row{mutant::X11, "X11", "a program makes a group although its host has promised a newer version", "-"},
     mutant_row{mutant::X12, "X12", "a host's disk is replaced although a group loses its majority", "-"},
+    mutant_row{mutant::X13, "X13", "a group that has removed a replaced disk forgets to add the new one", "-"},
     mutant_row{mutant::N23, "N23", "a limit fails one command of a transaction, and the others run", "-"},
     mutant_row{mutant::N24, "N24", "only the replica that replies runs the reads of a tried transaction", "-"},
     mutant_row{mutant::Q15, "Q15", "a read barrier does not wait for the service", "-"},

@@ -227,6 +227,7 @@ enum class mutant : std::uint16_t {
   X10,
   X11,
   X12,
+  X13,
   N23,
   N24,
   Q15,

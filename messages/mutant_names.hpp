@@ -257,7 +257,8 @@
   each(X9, remade_group_keeps_session) \
   each(X10, publishes_before_promise) \
   each(X11, older_program_takes_kind) \
-  each(X12, host_leaves_with_majority)
+  each(X12, host_leaves_with_majority) \
+  each(X13, replacement_is_forgotten)
 // clang-format on
 
 namespace troupe {

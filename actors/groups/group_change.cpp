@@ -79,7 +79,7 @@ std::string why_host_stays(const catalog& present, const membership& hosts, peer
     const auto stays = [&](peer_id each) { return each != host && hosts.has(each, members.find(each)->disk); };
     const bool needs_host = is_replaced
         ? members.has(host, leaving->disk) && members.ids().is_voter(host) && !is_quorum(members.ids(), stays)
-        : members.find(host) != nullptr;
+        : members.find(host) != nullptr || members.awaits_disk(host);
     if (needs_host && ++count == 1)
       first = quoted_name(entry.name);
   }

@@ -1,8 +1,10 @@
 // The keeper of a host. It matches the list with the catalog, makes and ends peers, and calls group 0.
 #include "actors/answering.hpp"
-#include "actors/groups/catalog_calls.hpp"
+#include "actors/groups/catalog_client.hpp"
+#include "actors/groups/census.hpp"
 #include "actors/groups/group_change.hpp"
 #include "actors/groups/host_node.hpp"
+#include "actors/groups/hosted_peer.hpp"
 #include "actors/groups/kind_levels.hpp"
 #include "actors/groups/list_plan.hpp"
 #include "actors/groups/member_repairs.hpp"
@@ -26,13 +28,9 @@ namespace {
 
 /// After a full disk or a refused call, the keeper tries again so often.
 constexpr auto keeper_retries_every = std::chrono::milliseconds{250};
-/// A group that has just moved may still be on its way into the catalog. So a refusal takes several looks.
-constexpr int looks_at_leaving_host = 4;
 
 /// A replica from `open_group` to the end of its peer.
-struct kept_replica {
-  listed_replica listed;       ///< Its members follow the catalog and the peer.
-  std::uint64_t opening = 0;   ///< Counts this start's peers.
+struct kept_replica : hosted_replica {
   open_group program;          ///< Until the peer is made.
   caf::response_promise asker; ///< Likewise.
   bool has_machine = false;
@@ -48,13 +46,15 @@ public:
 
   caf::behavior make_behavior() override {
     set_down_handler([this](const caf::down_msg& m) { note_end(m.source); });
+    for (const auto& [id, replica] : listed().replicas)
+      census_.note_replica(id, true);
     report_list();
     return {[this](catalog_update& m) { note_update(m); },
             [this](const catalog_replied& m) {
-              calls_.note_reply(m.number, m.result);
+              client_.note_reply(m.number, m.result);
               request_end_of_turn();
             },
-            [this](const ask_catalog& m) { return call_for_program(m); },
+            [this](const ask_catalog& m) { return ask(m); },
             [this](open_group& m) { return open(std::move(m), make_response_promise()); },
             [this](const replica_opened& m) { start_peer(m); },
             [this](const replica_failed& m) { note_failure(m); },
@@ -62,7 +62,7 @@ public:
             [this](const store_promise& m) { note_promise(m); },
             [this](const link_sighting& m) { note_sighting(m); },
             [this](const change_group& m) { return change_members(m); },
-            [this](const check_leaving& m) { return check_host(m, make_response_promise(), looks_at_leaving_host); },
+            [this](const check_leaving& m) { return check_host(m); },
             [this](const watch_groups& m) { add_listener(m.listener); },
             [this](deadline_due) { retry(); },
             [this](const host_attached& m) {
@@ -73,12 +73,12 @@ public:
   }
 
   void on_end() override {
+    is_stopping_ = true;
+    client_.close();
     close_disk(disk_);
     replicas_.clear();
     listeners_.clear();
     promises_.clear();
-    calls_ = {};
-    next_looks_.clear();
     parts_ = {};
     disk_ = {};
     root_ = nullptr;
@@ -93,6 +93,7 @@ private:
   void note_update(catalog_update& update) {
     if (update.loaded) {
       catalog_ = std::move(*update.loaded);
+      census_.note_all(catalog_, hosts_);
       for (const auto& [id, replica] : listed().replicas)
         plan_.note_change(id);
       for (const auto& [id, entry] : catalog_.groups())
@@ -112,6 +113,7 @@ private:
 
   void note_entry(group_id id) {
     plan_.note_change(id);
+    census_.note_entry(id, catalog_, hosts_);
     if (const auto* entry = catalog_.find(id); entry != nullptr && adopt(id, entry->members))
       send(switch_, members_learned{id, entry->members});
   }
@@ -120,16 +122,19 @@ private:
   void end_turn() override {
     if (is_stopping_)
       return;
+    report_list(); // The write may take long.
     if (!is_resting_ || fault_ == disk_fault::none)
       write_list();
-    calls_.step(list_plan::is_current(catalog_, listed()) ? catalog_.version() : 0, clock().now());
+    client_.step(list_plan::is_current(catalog_, listed()) ? catalog_.version() : 0, clock().now());
     for (const auto& kind : std::exchange(changed_kinds_, {}))
       report_levels_of(kind);
     if (!is_resting_ && list_plan::is_current(catalog_, listed()))
       inform_catalog();
     for (const auto& [id, repair] : repairs_.step())
       request_repair(id, repair);
-    const bool waits = is_resting_ || calls_.has_replied() || repairs_.has_ended() || !next_looks_.empty();
+    for (auto& each : client_.take_requests(clock().now()))
+      call_catalog(std::move(each));
+    const bool waits = is_resting_ || client_.waits() || repairs_.has_ended();
     if (waits && !std::exchange(is_retry_due_, true))
       delayed_send(this, keeper_retries_every, deadline_due{});
   }
@@ -138,13 +143,8 @@ private:
     is_retry_due_ = is_resting_ = false;
     for (const auto id : repairs_.resume())
       check_members(id);
-    look_again();
+    client_.retry();
     request_end_of_turn();
-  }
-
-  void look_again() {
-    for (const auto& look : std::exchange(next_looks_, {}))
-      look();
   }
 
   // Removals go first, because they free the space that the rest may need.
@@ -182,6 +182,7 @@ private:
     }
     parts_.list->write(change);
     for (const auto& each : notices) {
+      census_.note_replica(each.id, false);
       if (const auto found = replicas_.find(each.id); found == replicas_.end())
         send(disk_.persister, forget_replica{each.id});
       else if (found->second.peer)
@@ -199,6 +200,8 @@ private:
         change.added.promises[kind] = higher_of(change.added.promises[kind], promise.level);
     if (!change.added.replicas.empty() || !change.added.promises.empty()) {
       parts_.list->write(change);
+      for (const auto& [id, replica] : change.added.replicas)
+        census_.note_replica(id, true);
       report_list();
     }
     for (const auto& [kind, promise] : std::exchange(promises_, {}))
@@ -209,7 +212,7 @@ private:
     }
   }
 
-  void report_list() { send(switch_, list_report{listed().replicas.size(), fault_}); }
+  void report_list() { send(switch_, list_report{census_.count(catalog_, listed().replicas), fault_}); }
 
   void fail_host(const std::string& why) {
     parts_.on_fatal(why);
@@ -230,21 +233,18 @@ private:
     });
     informing_ = commands.size();
     for (auto& each : commands)
-      call_catalog(operation::command, std::move(each), [this](const catalog_calls::result& result) {
+      client_.command(std::move(each), [this](const catalog_client::result& result) {
         --informing_;
         is_resting_ = is_resting_ || !result;
       });
   }
 
-  void call_catalog(operation what, std::string content, catalog_calls::continuation then) {
-    if (is_stopping_)
-      return then(std::unexpected{refusal::stopped});
-    const auto number = calls_.add(std::move(then), clock().now() + parts_.options.client_deadline);
-    const auto reply = [self = caf::actor_cast<caf::weak_actor_ptr>(this), number](outcome result) {
+  void call_catalog(catalog_client::request asked) {
+    const auto reply = [self = caf::actor_cast<caf::weak_actor_ptr>(this), number = asked.number](outcome result) {
       if (const auto keeper = self.lock())
         caf::anon_send(caf::actor_cast<caf::actor>(keeper), catalog_replied{number, std::move(result)});
     };
-    send(port_, call{what, std::move(content), std::make_shared<awaited_outcome>(reply)});
+    send(port_, call{asked.what, std::move(asked.content), std::make_shared<awaited_outcome>(reply)});
   }
 
   // -- the program's calls -------------------------------------------------------------------------------------------
@@ -260,74 +260,19 @@ private:
       send(each, notice);
   }
 
-  [[nodiscard]] static group_result result_of(refusal why) {
-    const bool is_certain = why != refusal::uncertain;
-    return {is_certain ? change_result::kind::not_done : change_result::kind::unknown,
-            "the catalog has not replied: " + std::string{in_words(why)}};
-  }
-
-  [[nodiscard]] group_result result_of(group_id id) const {
-    const auto* entry = catalog_.find(id);
-    return entry != nullptr
-        ? group_result{change_result::kind::done, {}, id, entry->kind, entry->members.ids().members()}
-        : group_result{change_result::kind::done, {}, id};
-  }
-
-  caf::response_promise call_for_program(const ask_catalog& asked) {
+  caf::response_promise ask(const ask_catalog& asked) {
     auto asker = make_response_promise();
-    std::visit([&](const auto& what) { ask(what, [asker](group_result m) mutable { asker.deliver(std::move(m)); }); },
-               asked.what);
+    const auto reply = [asker](group_result m) mutable { asker.deliver(std::move(m)); };
+    std::visit([&](const auto& what) { client_.ask(what, reply); }, asked.what);
+    request_end_of_turn();
     return asker;
   }
 
-  using result_handler = std::function<void(group_result)>;
-
-  void command_catalog(std::string command, const result_handler& then) {
-    call_catalog(operation::command, std::move(command), [this, then](const catalog_calls::result& result) {
-      then(!result                       ? result_of(result.error())
-               : result->why_not.empty() ? result_of(result->group)
-                                         : group_result{change_result::kind::not_done, result->why_not});
-    });
-  }
-
-  // A host that has just started, or is being founded, may not know the hosts yet. A read waits for that.
-  void ask(const group_spec& spec, const result_handler& then, bool has_read = false) {
-    if (auto why = why_not_named(spec.kind, spec.name); !why.empty())
-      return then({change_result::kind::not_done, std::move(why)});
-    const auto founders = founders_of(spec, hosts_);
-    if (founders)
-      command_catalog(catalog::create({spec.kind, spec.name, *founders}), then);
-    else if (const auto* id = catalog_.find(spec.name);
-             has_read && id != nullptr && catalog_.find(*id)->kind == spec.kind)
-      then(result_of(*id)); // A founder may have retired since.
-    else if (has_read)
-      then({change_result::kind::not_done, founders.error()});
-    else
-      call_catalog(operation::query, {}, [this, spec, then](const catalog_calls::result& result) {
-        result ? ask(spec, then, true) : then({change_result::kind::not_done, result_of(result.error()).why});
-      });
-  }
-
-  void ask(group_id id, const result_handler& then) { command_catalog(catalog::remove(id), then); }
-
-  void ask(const std::string& name, const result_handler& then) {
-    call_catalog(operation::query, {}, [this, name, then](const catalog_calls::result& result) {
-      const auto* id = catalog_.find(name);
-      then(!result             ? group_result{change_result::kind::unknown, result_of(result.error()).why}
-               : id != nullptr ? result_of(*id)
-                               : group_result{change_result::kind::not_done, "there is no group of that name"});
-    });
-  }
-
-  caf::response_promise check_host(check_leaving asked, caf::response_promise asker, int looks) {
-    call_catalog(operation::query, {}, [=, this](const catalog_calls::result& result) mutable {
-      auto why =
-          result ? why_host_stays(catalog_, hosts_, asked.host, asked.is_replaced) : result_of(result.error()).why;
-      if (result && !why.empty() && looks > 1)
-        next_looks_.emplace_back([=, this] { check_host(asked, asker, looks - 1); });
-      else
-        asker.deliver(std::move(why));
-    });
+  caf::response_promise check_host(const check_leaving& asked) {
+    auto asker = make_response_promise();
+    client_.check_leaving(asked.host, asked.is_replaced,
+                          [asker](std::string why) mutable { asker.deliver(std::move(why)); });
+    request_end_of_turn();
     return asker;
   }
 
@@ -337,7 +282,8 @@ private:
     if (asked.change.what != member_change::kind::add && asked.change.what != member_change::kind::replace)
       request_change(asked, asker);
     else
-      call_catalog(operation::query, {}, [this, asked, asker](const auto&) { request_change(asked, asker); });
+      client_.read([this, asked, asker](const auto&) { request_change(asked, asker); });
+    request_end_of_turn();
     return asker;
   }
 
@@ -345,6 +291,8 @@ private:
     const auto refuse = [&](std::string why) {
       asker.deliver(change_outcome{{change_result::kind::not_done, std::move(why)}});
     };
+    if (has_left(asked))
+      return void(asker.deliver(change_outcome{{change_result::kind::done}}));
     const auto found = replicas_.find(asked.id);
     if (found == replicas_.end() || !found->second.peer || is_stopping_)
       return refuse("the group does not run at this host; ask another member");
@@ -354,7 +302,24 @@ private:
     const auto& kind = found->second.listed.kind;
     if (auto why = why_too_old(catalog_, *change, kind, promise_for(kind, listed().promises)); !why.empty())
       return refuse(std::move(why));
-    asker.delegate(untyped(found->second.peer), *change);
+    // This host's own removal may end the peer before that has replied.
+    auto reply = [this, asked, asker](change_outcome result) mutable {
+      asker.deliver(has_left(asked) ? change_outcome{{change_result::kind::done}} : std::move(result));
+      end_request();
+    };
+    ++requests_;
+    request(untyped(found->second.peer), caf::infinite, *change)
+        .then([reply](change_outcome& m) mutable { reply(std::move(m)); },
+              [reply](const caf::error&) mutable {
+                reply({{change_result::kind::unknown, "the group has stopped at this host"}});
+              });
+  }
+
+  /// Returns whether that change removes this host, and the catalog shows it as done.
+  [[nodiscard]] bool has_left(const change_group& asked) const {
+    const auto* entry = catalog_.find(asked.id);
+    return asked.change.what == member_change::kind::remove && asked.change.id == parts_.self && entry != nullptr
+        && entry->members.has_removed(parts_.session.disk);
   }
 
   // -- peers ---------------------------------------------------------------------------------------------------------
@@ -375,37 +340,39 @@ private:
       if (!former->second.peer)
         return refuse(is_made);
       // The program may have learned of that peer's end before this actor.
-      ++probes_;
+      ++requests_;
       request(former->second.peer, caf::infinite, ask_state{})
           .then(
               [this, asker, is_made](const peer_state&) mutable {
                 asker.deliver(group_opened{{}, 0, std::make_exception_ptr(is_made)});
-                end_probe();
+                end_request();
               },
               [this, asker, program, peer = former->second.peer.address()](const caf::error&) {
                 note_end(peer);
                 open(program, asker);
-                end_probe();
+                end_request();
               });
       return asker;
     }
     const auto tail_bytes = program.options.limits.log_window_bytes;
     const bool has_machine = program.machine != nullptr;
-    replicas_.emplace(id, kept_replica{listed().replicas.at(id), ++openings_, std::move(program), asker, has_machine});
+    replicas_.emplace(id,
+                      kept_replica{{listed().replicas.at(id), ++openings_}, std::move(program), asker, has_machine});
     if (const auto* entry = catalog_.find(id); entry != nullptr && entry->members.find(parts_.self) != nullptr)
       adopt(id, entry->members);
     send(disk_.persister, open_replica{id, std::min(tail_bytes, std::size_t{1} << 20)});
     return asker;
   }
 
-  void end_probe() {
-    --probes_;
+  void end_request() {
+    --requests_;
     quit_if_stopped();
   }
 
   void start_peer(const replica_opened& opened) {
     const auto id = opened.group;
     auto& replica = replicas_.at(id);
+    const auto supported = replica.program.supported;
     try {
       if (is_stopping_)
         throw std::runtime_error{"the group_host has stopped"};
@@ -413,7 +380,7 @@ private:
         throw no_such_group{"this host has no replica of group " + text(id)};
       if (!opened.trouble.empty())
         throw std::runtime_error{with_library_names(opened.trouble)};
-      replica.peer = make_replica(id, replica, opened.found);
+      replica.peer = make_hosted_peer(*this, parts_, disk_, replica, std::exchange(replica.program, {}), opened.found);
     } catch (...) {
       if (opened.trouble.empty())
         send(disk_.persister, release_log{id});
@@ -423,53 +390,15 @@ private:
     }
     groups_of_peers_[replica.peer.id()] = id;
     monitor(replica.peer);
+    census_.note_replica(id, false);
+    if (replica.has_machine)
+      levels_.note_supported(replica.listed.kind, supported);
     report_levels(replica);
     check_members(id);
     const bool is_new = opened.found->log.vote.current_term == term_number{};
     send(switch_, replica_started{id, replica.listed.name, replica.peer, replica.listed.members, is_new});
     std::exchange(replica.asker, {}).deliver(group_opened{replica.peer, parts_.session.start + replica.opening});
     request_end_of_turn();
-  }
-
-  [[nodiscard]] peer_actor make_replica(group_id id, kept_replica& replica, std::shared_ptr<recovered_replica> found) {
-    auto program = std::exchange(replica.program, {});
-    const auto& kind = replica.listed.kind;
-    level_parts levels{.is_paced = true, .recovered = std::move(found)};
-    const auto promised = promise_for(kind, listed().promises);
-    if (program.machine && !covers(program.supported, promised) && !TROUPE_MUTANT(older_program_takes_kind))
-      throw std::runtime_error{"the kind \"" + kind + "\" " + unsupported_level(promised, program.supported)};
-    if (parts_.check_kind)
-      parts_.check_kind(kind, program.machine.get(), version_in(promised));
-    if (program.machine) {
-      levels.options = {.own = {program.supported, promised}, .wanted = program.supported};
-      levels.promises = caf::actor_cast<promise_keeper>(this);
-      // A peer that is made again numbers its commands anew, so it needs a later session.
-      const auto [disk, boot, start] = parts_.session;
-      levels.session = {disk, boot << 32 | (TROUPE_MUTANT(remade_group_keeps_session) ? 0 : replica.opening), start};
-    }
-    peer_parts peer{.self = parts_.self,
-                    .group = id,
-                    .members = {},
-                    .options = std::move(program.options),
-                    .others = {},
-                    .store = {},
-                    .disk = disk_,
-                    .machine = program.machine,
-                    .service = {},
-                    .where = parts_.where,
-                    .on_fatal = {}};
-    peer.options.seed = parts_.options.seed + replica.opening * 0x9e3779b97f4a7c15;
-    if (program.takes_batches)
-      peer.batch_service = caf::actor_cast<batch_service_actor>(program.service);
-    else
-      peer.service = caf::actor_cast<service_actor>(program.service);
-    peer.on_fatal = [self = address(), id, opening = replica.opening](const std::string& why) {
-      caf::anon_send(caf::actor_cast<caf::actor>(self), replica_failed{id, opening, why});
-    };
-    auto made = make_peer(system(), std::move(peer), replica.listed.members, levels).peer;
-    if (program.machine)
-      levels_.note_supported(kind, program.supported);
-    return made;
   }
 
   // A peer reports its failure before it ends.
@@ -492,6 +421,8 @@ private:
 
   void end_replica(group_id id) {
     const auto replica = std::move(replicas_.extract(id).mapped());
+    census_.note_replica(id, listed().replicas.contains(id));
+    request_end_of_turn();
     if (!listed().replicas.contains(id)) {
       send(disk_.persister, forget_replica{id});
     } else if (replica.failure && !is_stopping_) {
@@ -507,8 +438,7 @@ private:
   void stop() {
     if (std::exchange(is_stopping_, true))
       return;
-    calls_.close();
-    look_again();
+    client_.close();
     for (auto& [id, replica] : replicas_)
       if (replica.peer)
         send(replica.peer, stop_peer{});
@@ -524,22 +454,27 @@ private:
   }
 
   void quit_if_stopped() {
-    if (is_stopping_ && replicas_.empty() && !root_ && probes_ == 0)
+    if (is_stopping_ && replicas_.empty() && !root_ && requests_ == 0)
       quit();
   }
 
   // -- members and versions ------------------------------------------------------------------------------------------
 
   void note_members(const members_learned& learned) {
-    if (learned.id == group_id{}) {
-      if (std::exchange(hosts_, learned.members).version != hosts_.version)
-        for (const auto& [id, replica] : replicas_)
-          check_members(id);
-      return;
-    }
+    if (learned.id == group_id{})
+      return note_hosts(learned.members);
     adopt(learned.id, learned.members);
     if (auto& known = unrecorded_[learned.id]; learned.members.version > known.version)
       known = learned.members;
+    request_end_of_turn();
+  }
+
+  void note_hosts(const membership& hosts) {
+    if (std::exchange(hosts_, hosts).version == hosts.version)
+      return;
+    census_.note_all(catalog_, hosts_);
+    for (const auto& [id, replica] : replicas_)
+      check_members(id);
     request_end_of_turn();
   }
 
@@ -562,16 +497,15 @@ private:
   }
 
   void request_repair(group_id id, const change_request& repair) {
-    const auto end = [this, id](bool is_unknown) {
-      repairs_.end(id, is_unknown);
+    const auto end = [this, id] {
+      repairs_.end(id);
       request_end_of_turn();
     };
     const auto found = replicas_.find(id);
     if (found == replicas_.end() || !found->second.peer)
-      return end(false);
+      return end();
     request(untyped(found->second.peer), caf::infinite, repair)
-        .then([end](const change_outcome& m) { end(m.result.what == change_result::kind::unknown); },
-              [end](const caf::error&) { end(false); });
+        .then([end](const change_outcome&) { end(); }, [end](const caf::error&) { end(); });
   }
 
   void note_promise(const store_promise& promise) {
@@ -614,20 +548,20 @@ private:
   catalog catalog_;
   membership hosts_;
   list_plan plan_;
-  catalog_calls calls_;
+  catalog_client client_{catalog_, hosts_, parts_.options.client_deadline};
+  replica_census census_;
   disk_fault fault_ = disk_fault::none; ///< Why the list's last write has failed.
   log_throttle logged_;
   bool is_resting_ = false; ///< A write or a call has failed, and waits for the timer.
   bool is_retry_due_ = false;
   std::map<group_id, membership> unrecorded_;
   member_repairs repairs_;
-  std::vector<std::function<void()>> next_looks_; ///< Of `check_host`.
-  std::size_t informing_ = 0;                     ///< Calls of `inform_catalog` that are under way.
+  std::size_t informing_ = 0; ///< Calls of `inform_catalog` that are under way.
 
   std::map<group_id, kept_replica> replicas_;
   std::unordered_map<caf::actor_id, group_id> groups_of_peers_; ///< Looked up only.
   std::uint64_t openings_ = 0;
-  std::size_t probes_ = 0; ///< Calls of `open` that wait for a former peer.
+  std::size_t requests_ = 0; ///< To peers, on behalf of the program. It gets their replies before this actor ends.
 
   kind_levels levels_;
   std::vector<std::pair<std::string, store_promise>> promises_; ///< Not durable yet, with their kinds.

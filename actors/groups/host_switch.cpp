@@ -1,10 +1,10 @@
 // The switch of a host. It also paces the groups' elections, counts their leaders, and hands them over.
 #include "actors/answering.hpp"
 #include "actors/groups/campaign_pacer.hpp"
+#include "actors/groups/census.hpp"
 #include "actors/groups/group_change.hpp"
 #include "actors/groups/group_switch.hpp"
 #include "actors/groups/host_node.hpp"
-#include "actors/groups/leader_census.hpp"
 #include "actors/placement.hpp"
 #include "messages/disk_space.hpp"
 #include "messages/mutant_names.hpp"
@@ -127,11 +127,21 @@ private:
   void note_links(const links_changed& m) {
     send(root_, m);
     send(keeper_, members_learned{group_id{}, m.linked.members});
+    for (const auto& [id, host] : hosts_.members)
+      if (host.disk != uuid{} && m.linked.members.has_removed(host.disk))
+        note_removed_disk(id);
     hosts_ = m.linked.members;
     const bool was_linked = std::exchange(is_linked_, true);
     if (std::exchange(links_, m.handles) != m.handles || !was_linked)
       for (const auto& [group, replica] : replicas_)
         begin_replica(replica);
+  }
+
+  // That disk may have replied a moment ago. A leader that counted on it could remove a member that the group needs.
+  void note_removed_disk(peer_id host) {
+    for (const auto& [group, replica] : replicas_)
+      if (is_member(replica, host))
+        send(replica.peer, link_sighting{host, link_sight::inward_closed});
   }
 
   /// A final refusal stops all groups. The keeper learns of it first, so that it expects their ends.
@@ -283,7 +293,7 @@ private:
 
   caf::response_promise describe_host() {
     return ask_first<peer_state>(root_, ask_state{}, [this](peer_state& root, caf::response_promise& asker) {
-      root.groups = census_.count(list_.replicas);
+      root.groups = census_.count(list_.counts);
       root.full_disk_cause = graver(root.full_disk_cause, list_.fault);
       if (list_.fault != disk_fault::none)
         add_full_disk(root.full_disks, root.id);

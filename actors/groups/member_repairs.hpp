@@ -33,17 +33,15 @@ public:
     return due;
   }
 
-  /// A request of unknown outcome is repeated: it may have removed the former disk, and not yet added the new one.
-  void end(group_id id, bool is_unknown) {
+  void end(group_id id) {
     --under_way_;
-    (is_unknown ? unknown_ : ended_).push_back(id);
+    ended_.push_back(id);
   }
 
-  [[nodiscard]] bool has_ended() const { return !unknown_.empty() || !ended_.empty(); }
+  [[nodiscard]] bool has_ended() const { return !ended_.empty(); }
 
   /// Call it a while after `end`. Returns the groups to `note` again.
   [[nodiscard]] std::vector<group_id> resume() {
-    waiting_.append_range(std::exchange(unknown_, {}));
     for (const auto id : ended_)
       open_.erase(id);
     return std::exchange(ended_, {});
@@ -52,11 +50,11 @@ public:
 private:
   // `hosts` may lag, so only a removal that they show is proof. `members` may lag too, and then the leader refuses.
   [[nodiscard]] static std::optional<change_request> repair_for(const membership& members, const membership& hosts) {
-    for (const auto& [id, member] : members.members) {
-      const auto* host = hosts.find(id);
-      if (host != nullptr && !host->is_invited() && hosts.has_removed(member.disk))
+    for (const auto& [id, host] : hosts.members) {
+      const auto* member = members.find(id);
+      if (!host.is_invited() && (member != nullptr ? hosts.has_removed(member->disk) : members.awaits_disk(id)))
         return change_request{
-            .what = change_request::kind::replace, .id = id, .disk = host->disk, .checked_with = members.version};
+            .what = change_request::kind::replace, .id = id, .disk = host.disk, .checked_with = members.version};
     }
     return std::nullopt;
   }
@@ -64,7 +62,6 @@ private:
   std::map<group_id, change_request> open_; ///< From `note` until `resume` returns that group.
   std::deque<group_id> waiting_;
   std::size_t under_way_ = 0;
-  std::vector<group_id> unknown_;
   std::vector<group_id> ended_;
 };
 

@@ -77,7 +77,7 @@ struct members_learned {
 
 /// To the switch, for the host's state.
 struct list_report {
-  std::uint64_t replicas = 0;
+  group_counts counts = {};            ///< The keeper's part.
   disk_fault fault = disk_fault::none; ///< Why the list cannot be written.
 };
 

@@ -39,7 +39,14 @@ change_step next_step(membership changed) {
 void take_out(membership& from, peer_id id) {
   const auto gone = from.members.extract(id);
   std::erase_if(from.removed, [&](const auto& each) { return each.id == id && each.disk == uuid{}; });
-  from.removed.push_back({id, gone.mapped().disk, gone.mapped().address, gone.mapped().stays_learner});
+  const auto& one = gone.mapped();
+  from.removed.push_back({id, one.disk, one.address, one.stays_learner, one.awaits_disk});
+}
+
+membership without_awaited_disk(membership changed, peer_id id) {
+  for (auto& each : changed.removed)
+    each.awaits_disk = each.awaits_disk && each.id != id;
+  return changed;
 }
 
 change_step change_vote(membership changed, peer_id id, bool votes) {
@@ -87,23 +94,28 @@ change_step plan_invitation(membership changed, const change_request& request, c
 
 /// A group on hosts takes a disk without a ticket, since the hosts' own group has admitted that.
 /// Its host deletes a removed replica with its vote. So that disk must never return, and the group must not forget it.
-change_step plan_admission(membership changed, const change_request& request) {
+/// Whoever has asked for a replacement may crash between its two steps. So the members record that a disk is to follow.
+change_step plan_admission(membership changed, const change_request& request, const std::string& address) {
   const auto* one = changed.find(request.id);
   if (one != nullptr && one->disk == request.disk)
     return done_step(changed);
   if (changed.has_removed(request.disk) && !TROUPE_MUTANT(removed_disk_returns))
     return refused_step("the disk of " + node_name(request.id)
                         + " was a member of this group, and cannot return; take another host, or replace that disk");
-  if (one != nullptr)
-    return request.what == goal::replace
-        ? plan_removal(std::move(changed), request.id)
-        : refused_step(node_name(request.id) + " is a member with its former disk; replace it");
+  if (one != nullptr && request.what != goal::replace)
+    return refused_step(node_name(request.id) + " is a member with its former disk; replace it");
+  if (one != nullptr) {
+    changed.members.at(request.id).awaits_disk = !TROUPE_MUTANT(replacement_is_forgotten);
+    return plan_removal(std::move(changed), request.id);
+  }
+  if (request.checked_with && !changed.awaits_disk(request.id) && !TROUPE_MUTANT(replacement_is_forgotten))
+    return refused_step(node_name(request.id) + " has been removed meanwhile");
   const bool stays_learner =
       request.stays_learner || (request.what == goal::replace && last_with_id(changed, request.id)->was_learner);
-  changed.members[request.id] = {request.disk, request.address, changed.version + 1, {}, false, false, stays_learner};
+  changed.members[request.id] = {request.disk, address, changed.version + 1, {}, false, false, stays_learner};
   if (encode(changed).size() > most_membership_bytes)
     return refused_step("this group has had too many members to remember one more; copy its state to a new group");
-  return next_step(std::move(changed));
+  return next_step(without_awaited_disk(std::move(changed), request.id));
 }
 
 change_step plan_join(membership changed, const change_request& request) {
@@ -145,6 +157,8 @@ change_step plan_change(const membership& present, const change_request& request
   const bool may_be_gone = request.what == goal::remove || request.what == goal::replace;
   if (request.what != goal::add && (may_be_gone ? !before : one == nullptr))
     return refused_step(node_name(request.id) + " is no member");
+  if (request.what == goal::remove && present.awaits_disk(request.id))
+    return next_step(without_awaited_disk(present, request.id));
   if (request.what == goal::remove)
     return one == nullptr ? done_step(present) : plan_removal(present, request.id);
   if (request.what == goal::promote)
@@ -161,7 +175,8 @@ change_step plan_change(const membership& present, const change_request& request
   for (const auto& [id, other] : present.members)
     if (id != request.id && other.address == address)
       return refused_step(address + " is the address of " + node_name(id));
-  return request.disk != uuid{} ? plan_admission(present, request) : plan_invitation(present, request, address);
+  return request.disk != uuid{} ? plan_admission(present, request, address)
+                                : plan_invitation(present, request, address);
 }
 
 membership leave_joint(membership joint) {

@@ -93,6 +93,11 @@ metric_value of_host(from s) {
   return s.peer.groups ? metric_value{(*s.peer.groups).*field} : metric_value{};
 }
 
+template <troubled_groups group_counts::*field>
+metric_value count_at_host(from s) {
+  return s.peer.groups ? metric_value{((*s.peer.groups).*field).count} : metric_value{};
+}
+
 metric_value commit_times_by_replica(from s) {
   labelled_histograms all{"group"};
   if (s.shards)
@@ -219,7 +224,10 @@ constexpr metric_spec<node_status> node_metric_specs[] = {
     {"host_groups_running", "", "Of those, the groups that its program has made, and that have not ended.",
      of_host<&group_counts::running>},
     {"host_groups_led", "", "Of those, the groups that it leads.", of_host<&group_counts::led>},
-    {"host_groups_without_leader", "", "Its running groups that know no leader.", of_host<&group_counts::leaderless>},
+    {"host_groups_without_leader", "", "Its running groups that know no leader.",
+     count_at_host<&group_counts::leaderless>},
+    {"host_groups_degraded", "", "Groups of all hosts that wait for a new disk, or for a member to catch up.",
+     count_at_host<&group_counts::degraded>},
     {"host_leader_changes_total", "", "Times that one of its groups learned of a new leader.",
      of_host<&group_counts::leader_changes>},
 };

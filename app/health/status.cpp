@@ -132,13 +132,39 @@ void explain_full_memory(cluster_problem& full, const diagnosis& found, const no
     full.text += name_holders(status);
 }
 
-cluster_problem leaderless_groups(const group_counts& groups, peer_id at) {
-  auto text = std::to_string(groups.leaderless) + " of " + std::to_string(groups.running) + " groups know no leader at node "
-      + std::to_string(at.value());
-  for (const auto& name : groups.leaderless_names)
-    text += (&name == &groups.leaderless_names.front() ? ": \"" : ", \"") + without_controls(name) + '"';
-  return {"group_down", at, text + (groups.leaderless > groups.leaderless_names.size() ? " and others" : ""),
-          "an election takes a few seconds; then check that a majority of each group's hosts run, and have made it"};
+void add_group_problems(std::vector<cluster_problem>& problems, const group_counts& groups, peer_id host) {
+  const auto add = [&](const troubled_groups& some, cluster_problem problem) {
+    if (some.count == 0)
+      return;
+    problem.text.insert(0, std::to_string(some.count));
+    for (const auto& name : some.names)
+      problem.text += (&name == &some.names.front() ? ": \"" : ", \"") + without_controls(name) + '"';
+    problem.text += some.count > some.names.size() ? " and others" : "";
+    problems.push_back(std::move(problem));
+  };
+  const auto at = " at node " + std::to_string(host.value());
+  add(groups.leaderless,
+      {"group_down", host, " of " + std::to_string(groups.running) + " groups know no leader" + at,
+       "an election takes a few seconds; then check that a majority of each group's hosts run, and have made it"});
+  add(groups.stopped,
+      {"group_stopped", host, " of " + std::to_string(groups.replicas) + " replicas do not run" + at,
+       "wait until its program has made them; if one has failed, the log event group_failed has the reason"});
+  add(groups.degraded,
+      {"group_degraded", nobody, " of the cluster's groups wait for a host's new disk, or for a member to catch up",
+       "stop no other host meanwhile; if that lasts, check that the new member's host runs, and makes those groups"});
+}
+
+nlohmann::ordered_json groups_json(const group_counts& groups) {
+  const auto json_of = [](const troubled_groups& some) {
+    return nlohmann::ordered_json{{"count", some.count}, {"oldest_id", some.oldest.value()}, {"first", some.names}};
+  };
+  return {{"replicas", groups.replicas},
+          {"running", groups.running},
+          {"led", groups.led},
+          {"newest_id", groups.newest.value()},
+          {"without_leader", json_of(groups.leaderless)},
+          {"stopped", json_of(groups.stopped)},
+          {"degraded", json_of(groups.degraded)}};
 }
 
 void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const node_status& status) {
@@ -148,8 +174,8 @@ void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const n
   auto problems = found.problems();
   if (status.shards && status.peer.why_refused.empty())
     std::ranges::move(shard_problems(*status.shards, status.peer), std::back_inserter(problems));
-  if (const auto& groups = status.peer.groups; groups && groups->leaderless > 0)
-    problems.push_back(leaderless_groups(*groups, status.peer.id));
+  if (status.peer.groups)
+    add_group_problems(problems, *status.peer.groups, status.peer.id);
   for (const auto& cause : found.problems())
     if (cause.code == "rolled_back")
       std::erase_if(problems, [&](const auto& each) { return each.code == "lagging" && each.node == cause.node; });
@@ -240,12 +266,8 @@ std::string status_json(const node_status& status) {
     json["notes"].push_back({{"code", each.code}, {"text", each.text}});
   if (status.shards)
     json["shards"] = shards_json(*status.shards);
-  if (const auto& groups = peer.groups)
-    json["hosted_groups"] = {{"replicas", groups->replicas},
-                             {"running", groups->running},
-                             {"led", groups->led},
-                             {"without_leader", groups->leaderless},
-                             {"first_without_leader", groups->leaderless_names}};
+  if (peer.groups)
+    json["hosted_groups"] = groups_json(*peer.groups);
   if (status.reader == audience::embedder)
     json["embedded"] = true;
   return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace); // A path may be any bytes.

@@ -132,16 +132,25 @@ struct replica_progress {
   log_index applied;
 };
 
-/// The groups of one `group_host`, without its catalog.
-struct group_counts {
+/// Groups that have one problem.
+struct troubled_groups {
   static constexpr std::size_t most_names = 5;
 
+  std::uint64_t count = 0;
+  group_id oldest = {};
+  std::vector<std::string> names = {}; ///< Of the oldest `most_names`.
+};
+
+/// The groups of one `group_host`, without its catalog.
+struct group_counts {
   std::uint64_t replicas = 0;       ///< On its disk.
   std::uint64_t running = 0;        ///< Those that its program has made, and that have not ended.
   std::uint64_t led = 0;            ///< Those that it leads.
-  std::uint64_t leaderless = 0;     ///< Running ones that know no leader.
   std::uint64_t leader_changes = 0; ///< How often one has learned of a new leader, since the host's start.
-  std::vector<std::string> leaderless_names = {}; ///< The first `most_names`.
+  troubled_groups stopped = {};     ///< Replicas that do not run.
+  troubled_groups leaderless = {};  ///< Running ones that know no leader.
+  troubled_groups degraded = {};    ///< Groups of all hosts with a member whose disk is gone, or that catches up.
+  group_id newest = {};             ///< The highest id that this host knows.
 };
 
 /// What a peer knows of itself, at one instant.

@@ -1,5 +1,6 @@
 // The steps of a change of members, and what its request is answered.
 #include "actors/members/pending_changes.hpp"
+#include "messages/library_names.hpp"
 
 #include <doctest/doctest.h>
 
@@ -42,6 +43,48 @@ TEST_CASE("members: replace removes the old disk first, and keeps the address an
     CHECK(present.members.at(peer_id{3}) == member_record{{}, "a:3", present.version, "hash", false, false, !votes});
     CHECK(plan_change(present, {goal::join, peer_id{3}, {}, false, "hash", uuid{{3}}}).what
           == change_step::kind::refused);
+  }
+}
+
+TEST_CASE("members: anybody ends a group's half-done replacement, unless that host was removed meanwhile") {
+  const peer_id host{3};
+  const auto repair = [&](const membership& seen) {
+    return change_request{.what = goal::replace, .id = host, .disk = uuid{{9}}, .checked_with = seen.version};
+  };
+  auto present = three_founders();
+  auto late = repair(present);
+  change_request removal{goal::remove, host};
+  SUBCASE("the asker crashes") {
+    take_step(present, late);
+    REQUIRE(present.find(host) == nullptr);
+    CHECK(present.awaits_disk(host));
+    auto other = repair(present);
+    CHECK(take_step(present, other) == change_step::kind::next);
+    CHECK(present.has(host, uuid{{9}}));
+  }
+  SUBCASE("a removal comes first") {
+    take_step(present, removal);
+    CHECK(take_step(present, late) == change_step::kind::refused);
+  }
+  SUBCASE("a removal comes between the two steps") {
+    take_step(present, late);
+    CHECK(take_step(present, removal) == change_step::kind::next);
+    CHECK(take_step(present, removal) == change_step::kind::done);
+    CHECK(take_step(present, late) == change_step::kind::refused);
+  }
+  CHECK_FALSE(present.awaits_disk(host));
+}
+
+TEST_CASE("members: a group takes the new disks of its hosts in any order, and keeps their addresses") {
+  auto present = three_founders();
+  std::uint8_t disk = 10;
+  for (const std::uint64_t id : {2, 1, 1, 3, 2}) {
+    change_request repair{.what = goal::replace, .id = peer_id{id}, .disk = uuid{{++disk}}};
+    take_step(present, repair);
+    take_step(present, repair);
+    REQUIRE(present.has(peer_id{id}, uuid{{disk}}));
+    CHECK(present.members.at(peer_id{id}).address == "a:" + std::to_string(id));
+    present.members.at(peer_id{id}).votes = true;
   }
 }
 
@@ -99,6 +142,14 @@ TEST_CASE("members: two requests for one id do not undo each other for ever") {
       take_step(present, turn % 2 == 0 ? first : second);
     CHECK(present.version <= 4);
   }
+}
+
+TEST_CASE("members: without a leader, a program is sent to the manual, since troupe recover refuses a group_host") {
+  pending_changes pending;
+  pending.add(1, {goal::promote, peer_id{3}}, instant{});
+  const auto why = pending.step(nobody, three_founders(), instant{}).ended.at(0).second.result.why;
+  CHECK(why.ends_with("see troupe recover)"));
+  CHECK(with_library_names(why).ends_with("see docs/develop/production.md)"));
 }
 
 TEST_CASE("members: a change is not done only if every question was answered, and none wrote an entry") {

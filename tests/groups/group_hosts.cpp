@@ -8,6 +8,7 @@
 #include <atomic>
 #include <cstdlib>
 #include <format>
+#include <future>
 #include <iostream>
 #include <iterator>
 #include <latch>
@@ -188,10 +189,12 @@ private:
       return make_group({group_id{static_cast<std::uint32_t>(std::stoul(words[1]))}, words[2], words[3]});
     if (verb == "load")
       return std::to_string(count_commands(std::stoi(words[1]), std::stoi(words[2])));
+    if (verb == "stop-among-calls")
+      return stop_among_calls();
     if (verb == "stop")
       host_.stop();
     const auto counts = host_.state().groups.value();
-    return std::format("{} {} {} {}", counts.replicas, counts.running, counts.led, counts.leaderless);
+    return std::format("{} {} {} {}", counts.replicas, counts.running, counts.led, counts.leaderless.count);
   }
 
   std::string at_group(group& one, const std::string& verb, const word_list& words) {
@@ -233,6 +236,21 @@ private:
     else
       asker->request(whom, caf::infinite, request).receive([&](int value) { reply = std::to_string(value); }, fail);
     return reply;
+  }
+
+  /// Stops the host while calls wait for a majority, or are about to. Returns their results.
+  std::string stop_among_calls() {
+    const auto call = [](auto act) { return std::async(std::launch::async, [act] { return words_of(act()); }); };
+    std::array results{call([this] { return host_.create(spec_of("sum", "late", "1")); }),
+                       call([this] { return host_.find("late"); }),
+                       call([this] { return host_.change_members(change_of("remove", "2")); }),
+                       call([this] { return groups_.at("a").its_node->change_members(change_of("add", "3")); })};
+    results.front().wait_for(300ms);
+    host_.stop();
+    std::string all;
+    for (auto& each : results)
+      all += each.get() + "; ";
+    return all;
   }
 
   /// Several threads create the groups from `first` to before `last`. Returns the first result that is not done.

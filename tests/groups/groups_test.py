@@ -147,6 +147,16 @@ class Hosts(Cluster):
             each.child.stdin.close()
             self.assertEqual(each.child.wait(PATIENCE), 0)
 
+    def test_a_stop_ends_the_calls_that_wait(self):
+        one, two, three = self.start(1, 2, 3)
+        self.create(one, "sum", "a", "12")
+        self.assertEqual(one("at a add 1"), "1")
+        two.kill()
+        three.kill()
+        self.assertRegex(one("stop-among-calls"), "^((unknown|not_done) [^;]+(; ask another member)?; ?){4}$")
+        one.child.stdin.close()
+        self.assertEqual(one.child.wait(PATIENCE), 0)
+
     def test_bad_input_is_refused_and_changes_nothing(self):
         one, two, three = self.start(1, 2, 3)
         first = self.create(one, "sum", "a")
@@ -202,6 +212,19 @@ class Hosts(Cluster):
         self.assertRegex(two("create sum a 123"), "^done 1 2 3 4$")
         two.kill()
         self.assertEqual((three("at a add 1"), three.until("at b get", "x")), ("6", "x"))
+
+    def test_groups_take_one_new_disk_after_the_other_and_a_host_leaves_them_itself(self):
+        self.start(1, 2, 3)[0].until("create-many sum 0 30", "done")
+        self.await_all(30)
+        self.assertEqual(self.hosts[1]("at g0 add 5"), "5")
+        for number in 2, 1, 1:
+            self.hosts[number].kill()
+            shutil.rmtree(self.folder / f"data-{number}")
+            new, = self.start(number, TICKET=self.hosts[3].until(f"change replace {number}", "done ").split()[1])
+            new.until("at g0 get", "5")
+            for i in range(30):
+                new.until(f"at g{i} state", "voters 1 2 3")
+        self.assertEqual({new(f"at g{i} change remove 1") for i in range(30)}, {"done"})
 
     def test_one_groups_end_never_ends_the_others(self):
         one, two, three = self.start(1, 2, 3)
@@ -315,9 +338,38 @@ class Hosts(Cluster):
         three.kill()
         wait_for(lambda: one.counts()["leaderless"] == 91, "groups without leaders")
         status = json.loads(fetch("status"))
-        self.assertEqual(status["hosted_groups"]["without_leader"], 91)
+        self.assertEqual(status["hosted_groups"]["without_leader"]["count"], 91)
         problem, = (each["text"] for each in status["problems"] if each["code"] == "group_down")
         self.assertRegex(problem, r'^91 of 91 groups know no leader at node 1: "first"(, "g\d+"){4} and others$')
+
+    def test_a_wait_covers_a_new_disk_and_a_stopped_replica(self):
+        https = {number: f"127.0.0.1:{free_port()}" for number in (1, 2, 3)}
+        http = https[1]
+        one, two, three = (self.start(number, HTTP=address)[0] for number, address in https.items())
+        one.until("create-many sum 0 200", "done")
+        self.await_all(200)
+        wait = "status", "--at", http, "--wait", "--timeout"
+        self.tool(*wait, f"{PATIENCE}s")
+
+        # All hosts crash while the groups take the new disk.
+        three.kill()
+        shutil.rmtree(self.folder / "data-3")
+        ticket = one.until("change replace 3", "done ").split()[1]
+        wait_for(lambda: "200 of the cluster's groups wait" in self.tool("status", "--at", http), "degraded groups")
+        three, = self.start(3, TICKET=ticket, HTTP=https[3])
+        wait_for(lambda: three.counts()["replicas"], "a first repair", 0)
+        for each in one, two, three:
+            each.child.kill()
+        one, two, three = (self.start(number, HTTP=address)[0] for number, address in https.items())
+        self.tool(*wait, f"{PATIENCE}s")
+        self.assertEqual({one(f"at g{i} state").split("voters ")[1] for i in range(200)}, {"1 2 3"})
+
+        number = one("at g7 drop")
+        wait_for(lambda: '1 of 200 replicas do not run at node 1: "g7"' in self.tool("status", "--at", http), "g7")
+        all_hosts = "status", "--at", ",".join([self.addresses[3], *reversed(https.values())]), "--wait", "--timeout"
+        self.tool(*all_hosts, "5s", code=1)
+        self.assertEqual(one(f"make {number} sum g7"), "made")
+        self.tool(*all_hosts, f"{PATIENCE}s")
 
     def test_a_thousand_groups_elect_after_a_start_and_after_a_death(self):
         self.environment = {}

@@ -293,6 +293,25 @@ TEST_CASE("A wait covers each data group") {
   CHECK(missing().empty());
 }
 
+TEST_CASE("A wait at a group_host covers its groups, except those that are created meanwhile") {
+  for (const auto problem : {&group_counts::stopped, &group_counts::leaderless, &group_counts::degraded}) {
+    virtual_cluster three;
+    const auto began = three.now;
+    applied_watch watch;
+    auto& groups = three.at(3).groups.emplace(group_counts{.newest = group_id{7}});
+    const auto missing = [&] {
+      three.run(2s);
+      return watch.step(three.status_at(3), three.now - began);
+    };
+    groups.*problem = {2, group_id{7}, {"a", "b"}};
+    CHECK(missing().ends_with(": 2"));
+    CHECK(three.json_at(3)["problems"].at(0)["text"].get<std::string>().ends_with(R"(: "a", "b")"));
+    groups.newest = group_id{8};
+    groups.*problem = {1, group_id{8}, {"c"}};
+    CHECK(missing().empty());
+  }
+}
+
 TEST_CASE("Status suggests upgrade finish only if every member supports the level") {
   virtual_cluster three;
   for (auto& [id, node] : three.nodes) {

@@ -20,6 +20,7 @@
 #include <cstdlib>
 #include <iostream>
 #include <map>
+#include <ranges>
 #include <set>
 #include <string>
 
@@ -109,8 +110,7 @@ public:
         sleep(std::chrono::microseconds{chance_.below(chance_.chance(60) ? 8'000 : 900'000)});
       }
       heal();
-      if (round < 2)
-        replace_disk(any_host());
+      replace_disk(any_host());
     }
     check_end();
     return tally_;
@@ -165,6 +165,8 @@ private:
     std::map<peer_id, uuid> disks = {}; ///< That each model stands for.
     std::set<uuid> left = {};           ///< Disks that have unlisted their replica.
     std::set<std::uint64_t> answered = {};
+    std::set<peer_id> members = {};  ///< All that the catalog has ever named.
+    std::set<peer_id> removals = {}; ///< Members whose removal somebody has asked for.
   };
 
   void expect(bool holds, const std::string& otherwise) {
@@ -349,6 +351,8 @@ private:
       expect(!groups_.contains(answer.group), "two groups have the id " + text(answer.group));
       add_group(answer.group, entry->members);
     }
+    if (entry != nullptr)
+      groups_.at(answer.group).members.insert_range(entry->members.members | std::views::keys);
     for (const auto& each : hosts_)
       if (const auto* published = catalog_.find(each.disk->disk(), published_kind))
         expect(covers(groups::promise_for(kind, host_list::read(each.disk->files(), "data").promises),
@@ -402,7 +406,7 @@ private:
         if (!node_of(id).alive())
           return true;
         const auto counts = await<peer_state>(node_of(id).handle(), ask_state{}).groups.value();
-        return counts.leaderless == 0 && counts.running == (id.value() <= 3 ? names_ : 0);
+        return counts.leaderless.count == 0 && counts.running == (id.value() <= 3 ? names_ : 0);
       });
     };
     for (const auto end = runtime_.now() + limit; !are_led(); sleep(std::chrono::milliseconds{20}))
@@ -424,6 +428,9 @@ private:
         if (entry.members.has(id, at(id).disk->disk()))
           expected.insert(group);
       expect(at(id).listed == expected, "the list of host " + text(id) + " differs from the catalog");
+      const auto counts = await<peer_state>(node_of(id).handle(), ask_state{}).groups.value();
+      expect(counts.running == expected.size() && counts.stopped.count + counts.degraded.count == 0,
+             "host " + text(id) + " counts groups as stopped or degraded that are whole");
       auto& files = at(id).disk->files();
       const auto snapshots = files.exists("data/log/snapshots") ? files.list("data/log/snapshots").size() : 0;
       expect(snapshots <= 3 * (expected.size() + 1), "host " + text(id) + " keeps the snapshots of former groups");
@@ -435,15 +442,33 @@ private:
     runtime_.judge().demand();
   }
 
+  std::string states_of(group_id group) {
+    auto words = "; the catalog has version " + text(catalog_.find(group)->members.version);
+    for (const auto id : ids_) {
+      if (!at(id).made.contains(group))
+        continue;
+      const auto state = await<peer_state>(at(id).made.at(group).peer, ask_state{});
+      words += "; host " + text(id) + " has committed " + text(state.commit) + " of " + text(state.last)
+          + ", and version " + text(state.members_version) + ':';
+      for (const auto& each : state.members)
+        words += ' ' + text(each.id) + '=' + std::string{troupe::name_of(each.role)}
+            + (each.disk == at(each.id).disk->disk() ? "" : "(former disk)");
+    }
+    return words;
+  }
+
   void check_group(group_id group, const membership& members) {
     const auto& answered = groups_.at(group).answered;
+    for (const auto id : groups_.at(group).members)
+      expect(members.find(id) != nullptr || groups_.at(group).removals.contains(id),
+             name_of(group, id) + " has left, although nobody has asked for that");
     for (const auto id : members.ids().members()) {
       if (!at(id).made.contains(group))
         throw story_failed{name_of(group, id) + " does not run"};
       const auto before = answered.size();
       submit(id, group);
       if (!runtime_.run_until(runtime_.now() + std::chrono::seconds{5}, [&] { return answered.size() > before; }))
-        throw story_failed{name_of(group, id) + " does not serve"};
+        throw story_failed{name_of(group, id) + " does not serve" + states_of(group)};
     }
     sleep(std::chrono::milliseconds{300});
     for (const auto id : members.ids().members()) {
@@ -491,6 +516,8 @@ private:
   }
 
   void change(peer_id id, group_id group, member_change::kind what, peer_id member) {
+    if (what == member_change::kind::remove)
+      groups_.at(group).removals.insert(member);
     ask<change_outcome>(at(id).keeper, groups::change_group{group, {what, member}});
   }
 
@@ -568,7 +595,7 @@ private:
     sleep(std::chrono::seconds{6});
   }
 
-  /// The groups then take the new disk under faults.
+  /// The groups then take the new disk under faults. After the last round, no operator helps them.
   void replace_disk(peer_id id) {
     const auto asked = ids_[id.value() % ids_.size()];
     const auto secret = text(++tickets_);
@@ -580,6 +607,7 @@ private:
     if (outcome.result.what != change_result::kind::done)
       throw story_failed{"host " + text(id) + " is not replaced: " + outcome.result.why};
     ++tally_.new_disks;
+    const auto former_disk = at(id).disk->disk();
     crash(id, true);
     at(id).disk->wipe();
     node_of(id).forgive();
@@ -588,15 +616,28 @@ private:
     start(id);
     checker_.replace_disk(id, at(id).disk->disk());
     runtime_.run_until(runtime_.now() + std::chrono::seconds{1}, [&] {
-      return members_at_peers_[node_of(asked).inbox().id()].version >= outcome.members.version;
+      return std::ranges::all_of(ids_, [&](peer_id each) {
+        return each == id || members_at_peers_[node_of(each).inbox().id()].version >= outcome.members.version;
+      });
     });
+    // The former disk has replied a moment ago. No removal of another member may count on it.
+    for (const auto& [group, replica] : at(asked).made)
+      if (chance_.chance(20))
+        change(asked, group, member_change::kind::remove, any_host());
     // A member that lags gets frames from the new disk. Chance seldom lets one lag so far.
     for (const auto& [group, replica] : at(asked).made) {
       vote_reply early;
       early.about = {group, id, asked, {}};
       runtime_.tell(node_of(asked).inbox(), early);
     }
-    sleep(std::chrono::milliseconds{chance_.below(200)});
+    if (chance_.chance(50))
+      return sleep(std::chrono::milliseconds{chance_.below(200)});
+    // Whoever has asked a group to take the new disk may crash between the removal and the addition.
+    const auto is_halfway = [&](const membership& m) { return m.has_removed(former_disk) && m.find(id) == nullptr; };
+    const auto count = [&] { return std::ranges::count_if(members_at_peers_ | std::views::values, is_halfway); };
+    runtime_.run_until(runtime_.now() + std::chrono::seconds{2}, [&, before = count()] { return count() > before; });
+    crash(any_host(), false);
+    sleep(std::chrono::seconds{1});
   }
 
   static constexpr const char* kind = "numbers";

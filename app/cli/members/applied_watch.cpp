@@ -40,13 +40,26 @@ std::vector<std::uint64_t> data_groups_of(const nlohmann::json& status, std::uin
   return ids;
 }
 
+/// Returns what the groups of a `group_host` lack, up to the one with the id `newest`. Empty if they lack nothing.
+std::string missing_of_groups(const nlohmann::json& hosted, std::uint64_t newest) {
+  for (const auto& [field, words] : {std::pair{"stopped", "replicas that do not run there: "},
+                                     {"without_leader", "groups that know no leader there: "},
+                                     {"degraded", "groups that wait for a new disk or member: "}})
+    if (const auto& some = hosted.at(field); some.at("count") != 0 && some.at("oldest_id") <= newest)
+      return words + some.at("count").dump();
+  return {};
+}
+
 /// All replicas of all groups, by one status.
 struct replica_survey {
   /// Returns what is missing of the member's report; empty if nothing is.
   std::string add(const nlohmann::json& status, const nlohmann::json& member, duration waited) {
     const auto node = member.at("id").get<std::uint64_t>();
+    const bool may_lack_http =
+        status.contains("embedded") && member.at("reachable") == true && member.at("report_age_ms").is_null();
     if (status.at("id") != node && !has_reported_within(member, waited))
-      return "node " + std::to_string(node) + " has sent no new report to node " + status.at("id").dump();
+      return "node " + std::to_string(node) + " has sent no new report to node " + status.at("id").dump()
+          + (may_lack_http ? "; check that it sets config.http" : "");
     groups[0].push_back(replica_in(node, member));
     const auto& open = member.at("groups");
     for (const auto group : data_groups_of(status, node)) {
@@ -84,7 +97,11 @@ std::string applied_watch::step(const node_status& status, duration waited) try 
   }
   if (const auto down = json.contains("shards") ? json.at("shards").value("down", 0) : 0; missing.empty() && down > 0)
     return std::to_string(down) + " shards are down";
-  return missing;
+  if (!missing.empty() || !json.contains("hosted_groups"))
+    return missing;
+  const auto& hosted = json.at("hosted_groups");
+  newest_group_ = newest_group_.value_or(hosted.at("newest_id").get<std::uint64_t>());
+  return missing_of_groups(hosted, *newest_group_);
 } catch (const nlohmann::json::exception&) {
   return "this program cannot read the node's list of members";
 }

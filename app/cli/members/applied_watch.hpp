@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 namespace troupe {
@@ -14,7 +15,7 @@ namespace troupe {
 /// such reports is at least the commit index at the start. That needs no leader, and no knowledge of commits.
 ///
 /// A group's goal is the lowest such number that any status has shown. So it does not run away under load, and it
-/// falls when a new leader cuts uncommitted entries.
+/// falls when a new leader cuts uncommitted entries. Likewise a `group_host`'s later groups do not count.
 class applied_watch {
 public:
   /// Returns what is still missing; empty if nothing is. `waited` had passed since the start when `status` was asked
@@ -23,6 +24,7 @@ public:
 
 private:
   std::map<std::uint64_t, std::uint64_t> goals_; ///< By group.
+  std::optional<std::uint64_t> newest_group_;    ///< Of a `group_host`.
 };
 
 } // namespace troupe

@@ -6,6 +6,10 @@
 #include "app/cli/tool_client.hpp"
 #include "messages/phrases.hpp"
 
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <expected>
 #include <iostream>
 #include <set>
 #include <thread>
@@ -26,15 +30,13 @@ void print_new_problems(tool_client& client, std::set<std::string>& printed) {
       std::cerr << "troupe status: problem: " << each.text << "\ntroupe status: remedy: " << each.remedy << '\n';
 }
 
-} // namespace
-
-exit_code wait_for_members(const status_settings& settings) {
+/// Returns the last status of the node that it has asked, once nothing is missing.
+std::expected<node_status, exit_code> wait_at(const endpoint_list& at, const status_settings& settings, instant until) {
   using namespace std::chrono_literals;
   constexpr std::string_view not_yet = phrases::not_done;
   const auto began = now();
-  const auto until = began + settings.timeout;
   const auto left = [until] { return until - now(); };
-  tool_client client{settings.at, settings.access, settings.timeout};
+  tool_client client{at, settings.access, settings.timeout};
   client.allow_http();
   applied_watch watch;
   std::string told;
@@ -52,7 +54,7 @@ exit_code wait_for_members(const status_settings& settings) {
     if (const auto status = read_status(answer.text)) {
       auto missing = watch.step(*status, waited);
       if (missing.empty())
-        return exit_code::ok;
+        return *status;
       told = std::move(missing);
       if (now() >= quiet_until) {
         quiet_until = now() + 2s;
@@ -66,15 +68,44 @@ exit_code wait_for_members(const status_settings& settings) {
     if (result.outcome == try_outcome::untrusted || (result.outcome == try_outcome::replied && !lags)) {
       std::cerr << "troupe status: " << to_string(result.from) << ": " << why << '\n'
                 << ignored_password_hint(settings.access, why);
-      return exit_code::failed;
+      return std::unexpected{exit_code::failed};
     }
     if (why != told && (left() > 0s || told.empty()))
       std::cerr << "troupe status: waiting: " << (told = why) << '\n';
     if (lags || answer.is_error("CLUSTERDOWN"))
       print_new_problems(client, problems);
   }
-  std::cerr << "troupe status: " << to_string(settings.at) << ": --timeout is over: " << told << '\n';
-  return client.has_connected() ? exit_code::failed : exit_code::unreachable;
+  std::cerr << "troupe status: " << to_string(at) << ": --timeout is over: " << told << '\n';
+  return std::unexpected{client.has_connected() ? exit_code::failed : exit_code::unreachable};
+}
+
+/// An address of --at may be that of a retired host.
+bool is_host_among(const nlohmann::json& members, const endpoint& at, const status_settings& settings) {
+  tool_client client{{at}, settings.access, std::min<duration>(settings.timeout, std::chrono::seconds{10})};
+  client.allow_http();
+  const auto status = client.choose();
+  if (const auto* none = std::get_if<no_status>(&status)) {
+    std::cerr << "troupe status: " << to_string(at) << ": its groups are not checked: " << none->why << '\n';
+    return false;
+  }
+  return std::ranges::any_of(
+      members, [&](const auto& each) { return each.at("id") == std::get<node_status>(status).id.value(); });
+}
+
+} // namespace
+
+// Only a `group_host` itself knows which of its replicas run. So each one of --at is asked.
+exit_code wait_for_members(const status_settings& settings) {
+  const auto until = now() + settings.timeout;
+  const auto first = wait_at(settings.at, settings, until);
+  if (!first)
+    return first.error();
+  const auto json = nlohmann::json::parse(first->json);
+  for (const auto& each : json.contains("hosted_groups") && settings.at.size() > 1 ? settings.at : endpoint_list{})
+    if (is_host_among(json.at("members"), each, settings))
+      if (const auto waited = wait_at({each}, settings, until); !waited)
+        return waited.error();
+  return exit_code::ok;
 }
 
 } // namespace troupe
