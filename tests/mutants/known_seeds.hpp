@@ -60,6 +60,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::U18, 37}, known_seed{mutant::U19, 37},     known_seed{mutant::U34, 2},
     known_seed{mutant::U35, 37}, known_seed{mutant::U36, 6},      known_seed{mutant::U39, 4},
     known_seed{mutant::K11, 4},  known_seed{mutant::U40, 100}, known_seed{mutant::U42, 2},
+    known_seed{mutant::W12, 3},  known_seed{mutant::W14, 2},      known_seed{mutant::X13, 68},
 };
 
 } // namespace troupe

@@ -50,6 +50,7 @@ constexpr std::uint64_t canary_seeds = 20;
 struct options {
   std::vector<mutant_row> mutants;
   std::uint64_t seeds = 500;
+  std::optional<std::chrono::seconds> span; ///< After it, the search for a mutant begins no further seed.
   bool forgets = false; ///< Begins at seed 1, whatever is known.
 };
 
@@ -260,10 +261,11 @@ run_result play_with(mutant meant, std::uint64_t seed) {
   }
   if (meant >= mutant::W9 && meant <= mutant::W14) {
     run_result result;
-    result.violation = handle_story::play(seed);
+    if (auto broken = handle_story::play(seed); !broken.empty())
+      result.violation = std::move(broken);
     return result;
   }
-  if (meant >= mutant::X1 && meant <= mutant::X12) {
+  if (meant >= mutant::X1 && meant <= mutant::X13) {
     run_result result;
     try {
       static_cast<void>(group_story{seed}.play());
@@ -330,7 +332,7 @@ bool share_runs(mutant one, mutant other) {
                       needs_shared_log(of),
                       of >= mutant::G1 && of <= mutant::G11,
                       of >= mutant::W1 && of <= mutant::W8,
-                      of >= mutant::X1 && of <= mutant::X12,
+                      of >= mutant::X1 && of <= mutant::X13,
                       of >= mutant::H30 && of <= mutant::H34,
                       of == mutant::H35 || of == mutant::H36,
                       of == mutant::N24,
@@ -344,7 +346,8 @@ bool share_runs(mutant one, mutant other) {
 }
 
 /// In a process of its own: plays seeds until one breaks a promise (with the canary, all), and says so line by line.
-[[noreturn]] void play_here(mutant awake, const std::vector<trial>& trials) {
+[[noreturn]] void play_here(mutant awake, const std::vector<trial>& trials, std::optional<std::chrono::seconds> span) {
+  const auto began = std::chrono::steady_clock::now();
   chosen_mutant = awake;
   logs().set_level(spdlog::level::off);
   for (const auto [meant, seed] : trials) {
@@ -357,6 +360,8 @@ bool share_runs(mutant one, mutant other) {
       if (awake != mutant::canary)
         break;
     }
+    if (span && std::chrono::steady_clock::now() - began >= *span)
+      break;
   }
   std::fflush(stdout);
   std::_Exit(0);
@@ -373,7 +378,8 @@ std::string last_words(int status, const std::string& of_stderr) {
   return WIFSIGNALED(status) ? "signal " + std::to_string(WTERMSIG(status)) : "it ended itself";
 }
 
-outcome look_for(mutant what, const std::vector<trial>& trials, std::string_view name) {
+outcome look_for(mutant what, const std::vector<trial>& trials, std::string_view name,
+                 std::optional<std::chrono::seconds> span = {}) {
   const auto began = std::chrono::steady_clock::now();
   int ends[2];
   if (::pipe(ends) != 0)
@@ -384,7 +390,7 @@ outcome look_for(mutant what, const std::vector<trial>& trials, std::string_view
     ::dup2(ends[1], STDERR_FILENO);
     ::close(ends[0]);
     ::close(ends[1]);
-    play_here(what, trials);
+    play_here(what, trials, span);
   }
   ::close(ends[1]);
   outcome found;
@@ -444,7 +450,7 @@ std::string shortened(const std::string& words) {
 }
 
 [[noreturn]] void refuse(const std::string& words) {
-  std::fprintf(stderr, "mutants: %s\nusage: script/mutants [NAME...] [--seeds N] [--from-1] [--list]\n", words.c_str());
+  std::fprintf(stderr, "mutants: %s\nusage: script/mutants [NAME...] [--seeds N] [--seconds N] [--from-1] [--list]\n", words.c_str());
   std::exit(2);
 }
 
@@ -454,6 +460,8 @@ options read(int argc, char** argv) {
     const std::string_view word{argv[i]};
     if (word == "--seeds" && i + 1 < argc) {
       chosen.seeds = std::strtoull(argv[++i], nullptr, 10);
+    } else if (word == "--seconds" && i + 1 < argc) {
+      chosen.span = std::chrono::seconds{std::strtoll(argv[++i], nullptr, 10)};
     } else if (word == "--from-1") {
       chosen.forgets = true;
     } else if (word == "--list") {
@@ -485,7 +493,7 @@ int main(int argc, char** argv) {
   std::size_t survivors = 0;
   std::vector<trial> deadly;
   for (const auto& row : chosen.mutants) {
-    const auto found = look_for(row.what, trials_for(row.what, chosen), row.name);
+    const auto found = look_for(row.what, trials_for(row.what, chosen), row.name, chosen.span);
     const bool survives = found.words.empty() || (row.what == mutant::canary && found.broken < found.played);
     survivors += survives ? 1 : 0;
     const auto is_same = [&](const trial& each) { return each.seed == found.seed && share_runs(each.meant, row.what); };
