@@ -94,7 +94,7 @@ bool is_host_among(const nlohmann::json& members, const endpoint& at, const stat
 
 } // namespace
 
-// Only a `group_host` itself knows which of its replicas run. So each one of --at is asked.
+// Only a `group_host` itself knows which of its replicas run. So each one of --at is asked, at least once.
 exit_code wait_for_members(const status_settings& settings) {
   const auto until = now() + settings.timeout;
   const auto first = wait_at(settings.at, settings, until);
@@ -102,9 +102,9 @@ exit_code wait_for_members(const status_settings& settings) {
     return first.error();
   const auto json = nlohmann::json::parse(first->json);
   for (const auto& each : json.contains("hosted_groups") && settings.at.size() > 1 ? settings.at : endpoint_list{})
-    if (is_host_among(json.at("members"), each, settings))
-      if (const auto waited = wait_at({each}, settings, until); !waited)
-        return waited.error();
+    if (is_host_among(json.at("members"), each, settings)
+        && !wait_at({each}, settings, std::max(until, now() + std::chrono::seconds{1})))
+      return exit_code::failed;
   return exit_code::ok;
 }
 
