@@ -62,13 +62,14 @@ TEST_CASE("A removed node with shards sends its clients elsewhere") {
 }
 
 TEST_CASE("A transfer stays with its node during the hand-over, since the next one of --at may hang") {
-  growing_cluster all{3, {"--segment-size", "1MiB"}};
+  const scratch_directory controls;
+  const disk_faults disks{controls.path()};
+  growing_cluster all{3, {"--segment-size", "1MiB"}, disks.program()};
   const auto silent = std::get<listening_sockets>(listen_on({"127.0.0.1", 0}));
-  for (int round = 0; round < 3; ++round) {
-    const auto at =
-        to_string(all.node(all.await_leader().value()).client) + ",127.0.0.1:" + std::to_string(silent.port);
-    require_end(run_to_end({"transfer", "--at", at, "--timeout", "60s"}), 0, "leads");
-  }
+  const auto at = to_string(all.node(all.await_level().value()).client) + ",127.0.0.1:" + std::to_string(silent.port);
+  for (const std::uint64_t id : {1, 2, 3})
+    disks.slow_down(peer_id{id}, 100ms); // The election then lasts for several polls.
+  require_end(run_to_end({"transfer", "--at", at, "--timeout", "60s"}), 0, "leads");
   pollfd callers{silent.sockets.front(), POLLIN, 0};
   CHECK(::poll(&callers, 1, 0) == 0);
   ::close(callers.fd);
