@@ -343,6 +343,7 @@ class Hosts(Cluster):
         self.assertRegex(problem, r'^91 of 91 groups know no leader at node 1: "first"(, "g\d+"){4} and others$')
 
     def test_a_wait_covers_a_new_disk_and_a_stopped_replica(self):
+        self.environment = {}  # With a node's quick heartbeats, 200 groups overload a busy machine.
         https = {number: f"127.0.0.1:{free_port()}" for number in (1, 2, 3)}
         http = https[1]
         one, two, three = (self.start(number, HTTP=address)[0] for number, address in https.items())
@@ -357,7 +358,7 @@ class Hosts(Cluster):
         ticket = one.until("change replace 3", "done ").split()[1]
         wait_for(lambda: "200 of the cluster's groups wait" in self.tool("status", "--at", http), "degraded groups")
         three, = self.start(3, TICKET=ticket, HTTP=https[3])
-        wait_for(lambda: three.counts()["replicas"], "a first repair", 0)
+        wait_for(lambda: three.counts()["replicas"], "a first repair", 0.01)
         for each in one, two, three:
             each.child.kill()
         one, two, three = (self.start(number, HTTP=address)[0] for number, address in https.items())
