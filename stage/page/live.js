@@ -17,6 +17,7 @@ class LiveView {
       entries: new Plot($('plots'), 'Committed entries', perSecond),
       latency: new Plot($('plots'), 'Mean commit latency', LiveView.spanInWords),
     };
+    this.logRows = null; // Of the last reply.
     this.samples = []; // {time, status}, oldest first.
     this.dots = [];
     this.name = 'The node';
@@ -40,6 +41,7 @@ class LiveView {
 
   start() {
     this.poll();
+    addEventListener('resize', () => this.logRows && this.logs.show(this.logRows)); // A silent node sends no next reply.
     if (!matchMedia('(prefers-reduced-motion: reduce)').matches) this.animate();
   }
 
@@ -115,7 +117,8 @@ class LiveView {
     refresh($('subtitle'), [new Text(`the cluster as node ${status.id} sees it`)]);
     this.showProblems(status.problems);
     this.showNodes(status);
-    this.logs.show(status.cluster.map(row => ({...row, start: row.log_start, isGone: !row.reachable})));
+    this.logRows = status.cluster.map(row => ({...row, start: row.log_start, isGone: !row.reachable}));
+    this.logs.show(this.logRows);
     this.showMembers(status.cluster);
     const ago = ms => (ms < 120e3 ? (ms / 1e3).toFixed(1) + ' s' : Math.floor(ms / 60e3) + ' min') + ' ago';
     refresh($('event-list'), (status.events ?? []).map(({age_ms, text}) => eventItem(ago(age_ms), text)).reverse());

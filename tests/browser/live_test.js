@@ -66,6 +66,9 @@ test('The page of a node that dies links to the others', async t => {
   const cluster = await Cluster.start(t), page = await openPage(t, cluster.url(1), {reducedMotion: 'reduce'});
   const links = () => page.locator('#silent a').evaluateAll(all => all.map(link => link.href));
   await isWell(page);
+  // Such a log is too wide for a phone, so the page must draw it anew without a reply.
+  startProgram(t, 'redis-cli', ['-p', cluster.address('client', 1).split(':')[1], '-r', '40', 'incr', 'n']);
+  await eventually(async () => assert.ok(await page.locator('#log-table th.index').count() >= 12));
   const status = await page.evaluate(async () => (await fetch('status')).json());
   await cluster.nodes[3].kill();
   await showsNode(page, 3, /unreachable/);
