@@ -33,8 +33,8 @@ class Play {
     $('add-node').addEventListener('click', () => this.act('add ' + this.run.worldAt(this.index).outside[0].id));
     $('save').addEventListener('click', () => this.enqueue(() => this.save()));
     addEventListener('resize', () => this.enqueue(() => {}));
-    addEventListener('hashchange', () => this.openAddress());
-    this.openAddress();
+    addEventListener('hashchange', ({newURL}) => this.openAddress(new URL(newURL))); // A drawing may have reset `location`.
+    this.openAddress(location);
   }
 
   get lesson() {
@@ -81,8 +81,8 @@ class Play {
   }
 
   /// An address is #LESSON, then /bug or nothing, then /NOTE or nothing. Without one, a server shows its present run.
-  openAddress() {
-    const [name, ...rest] = location.hash.slice(1).split('/'), {run} = this;
+  openAddress({hash}) {
+    const [name, ...rest] = hash.slice(1).split('/'), {run} = this;
     const find = () => run.lessons.findIndex(each => encodeURIComponent(each.name) === name);
     this.open(async () => {
       if (!run.exported) await run.ask('show');

@@ -372,6 +372,15 @@ test('Each bug\'s faulty lines are marked, and not its switch', async t => {
   }
 });
 
+test('A new address opens its lesson, also if the page draws in between', async t => {
+  const page = await openPlay(t), [name] = Object.keys(HARM);
+  await page.evaluate(hash => {
+    location.hash = hash;
+    history.replaceState(null, '', location.pathname); // As a drawing does, before the event of the new address.
+  }, `#${name}/bug`);
+  await page.waitForURL(`**/#${name}/bug/1`);
+});
+
 test('A scenario\'s text stays text, and its limits are named', async t => {
   const file = path.join(scratchDirectory(t), HOSTILE);
   fs.writeFileSync(file, `# ${HOSTILE}\n# </script>${HOSTILE}\nnodes 1\n# ${HOSTILE}\nthen wait\nafter 1h wait\n`);
