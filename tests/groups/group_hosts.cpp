@@ -212,6 +212,14 @@ private:
       const auto change = change_of(words[3], words.at(4));
       return words_of(one.raft ? one.raft->change_members(change) : one.its_node->change_members(change));
     }
+    if (verb == "leave") { // The second call comes once this host has deleted its replica.
+      const auto replicas = [this] { return host_.state().groups.value().replicas; };
+      const auto before = replicas();
+      const auto first = words_of(one.its_node->change_members(change_of("remove", words[3])));
+      while (first == "done" && replicas() == before)
+        std::this_thread::yield();
+      return first + ' ' + words_of(one.its_node->change_members(change_of("remove", words[3])));
+    }
     if (verb == "backup")
       return std::to_string((one.raft ? one.raft->backup(words[3]) : one.its_node->backup(words[3])).value());
     if (verb == "snapshot")

@@ -224,7 +224,7 @@ class Hosts(Cluster):
             new.until("at g0 get", "5")
             for i in range(30):
                 new.until(f"at g{i} state", "voters 1 2 3")
-        self.assertEqual({new(f"at g{i} change remove 1") for i in range(30)}, {"done"})
+        self.assertEqual({new(f"at g{i} leave 1") for i in range(30)}, {"done done"})
 
     def test_one_groups_end_never_ends_the_others(self):
         one, two, three = self.start(1, 2, 3)
