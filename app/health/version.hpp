@@ -8,7 +8,7 @@
 
 namespace troupe {
 
-inline constexpr std::string_view release_version = "0.9.0";
+inline constexpr std::string_view release_version = "0.10.0";
 
 /// The version of Redis that a node reports to its clients.
 struct redis_version {

@@ -12,7 +12,7 @@ from nodes import PATIENCE, PROGRAM
 
 SECRET = "0123456789abcdef"
 STATUS = json.dumps({
-    "id": 1, "version": "0.9.0", "role": "leader", "term": 1, "leader": 1, "commit": 1, "applied": 1, "last": 1,
+    "id": 1, "version": "0.10.0", "role": "leader", "term": 1, "leader": 1, "commit": 1, "applied": 1, "last": 1,
     "log_start": 0, "snapshot": {"index": 0, "bytes": 0}, "disk_full": False, "disk_full_cause": "none",
     "can_vote": True, "followers": [], "waits_for": None, "feature_level": 1, "promised_level": 1,
     "supported_level": 1, "time_ahead_ms": 0, "clocks_off": [], "embedded": True})

@@ -194,8 +194,7 @@ void add_identity(std::vector<setting>& table) {
                      "Only for a network that keeps strangers out."),
                [](program_options& options) -> bool& { return node_of(options).insecure; }));
   table.push_back(a_count(named("max-feature-level", section,
-                                "The highest feature level that this node supports. 6 keeps the way back to release "
-                                "0.8 open, also in a new cluster."),
+                                "The highest feature level that this node supports. A new cluster takes no higher one."),
                           highest_feature_level, 1, highest_feature_level,
                           [](program_options& options) -> std::uint64_t& { return node_of(options).max_feature_level; }));
 }
