@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from measuring.servers import Impossible
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-RELEASES = {"first": "022c53a", "previous": "4875fbbd"}  # The commits of releases 0.1 and 0.8.
+RELEASES = {"first": "022c53a", "previous": "c001f402"}  # The commits of releases 0.1 and 0.9.
 
 
 def say(words: str) -> None:

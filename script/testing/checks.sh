@@ -72,7 +72,7 @@ installed       the examples, against the installed and the embedded library
 released        the examples of the last release, against today's library
 course          script/labs, which has a build of its own
 package         the Debian packages
-upgrade-0.8     a cluster of that release upgrades node by node, and goes back; also with shards and TLS, or a full cache
+upgrade-0.9     a cluster of that release upgrades node by node, and goes back; also sharded, full, or with many groups
 epoll           the suites with real processes, without io_uring
 tsan            data that threads share, under the thread sanitizer
 fuzz-corpus     each committed input through its fuzz target, under the sanitizers
@@ -104,10 +104,10 @@ run_check() {
     seeds) build release && FULL_TESTS=1 run release "$cores" -L "^($(sampling_suites)full)\$" -LE "^($with_server)\$" ;;
     cycles) build release && FULL_TESTS=1 run release "$side_by_side" -L "^($(sampling_suites)full)\$" -L "^($with_server)\$" ;;
     installed) build release suite_installed && run release "$(script/build --jobs)" -L '^installed$' ;;
-    released) build release suite_installed && run release "$(script/build --jobs)" -L '^released$' -E 'upgrades|the program of' ;;
+    released) build release suite_installed && run release "$(script/build --jobs)" -L '^released$' -E 'upgrades|the programs of' ;;
     course) as_test script/labs 2A 2B 2C 2D 3 4 ;;
     package) build package && as_test bash "$PWD/tests/installed/package.sh" "$PWD"/build/package{,/trial} g++ -Og ;;
-    upgrade-*) build release process_tests && run release "$cores" -R "^released: .* of ${1#*-} upgrades" ;;
+    upgrade-*) build release process_tests rooms && run release "$cores" -R "^released: .* of ${1#*-} upgrades" ;;
     epoll) build release && TROUPE_IO=epoll real_processes ;;
     tsan) build tsan && TROUPE_SEEDS=2 run tsan "$cores" ;;
     fuzz-corpus) build fuzz && run fuzz "$cores" ;;

@@ -1,4 +1,4 @@
-"""Logs and snapshots of releases 0.4, 0.7 and 0.8 replay to the state that they had.
+"""Logs and snapshots of releases 0.4 and 0.7 to 0.9 replay to the state that they had.
 
 The logs hold the release's state hashes, and a node stops if its own differ. That also covers what no command shows.
 """
@@ -14,7 +14,7 @@ from stored_clusters import listing, start_client, start_kv, start_locks, start_
 
 RELEASED = pathlib.Path(__file__).resolve().parent.parent / "released"
 OF_0_4, OF_0_7 = RELEASED / "b1b3121b/replays.tar.gz", RELEASED / "0c384e42/library.tar.gz"
-OF_0_8 = RELEASED / "4875fbbd/library.tar.gz"
+OF_0_8, OF_0_9 = RELEASED / "4875fbbd/library.tar.gz", RELEASED / "c001f402/library.tar.gz"
 
 
 def unpack(case, name, archive=OF_0_4):
@@ -109,8 +109,8 @@ class ReplayOfTheTutorials(Case):
         return [re.findall("^level=.*", (self.folder / name / host / "identity").read_text(), re.MULTILINE)
                 for host in "123"]
 
-    def test_replicated_counter(self):
-        stored = unpack(self, "counter", OF_0_8)
+    def replay_counter(self, archive, level):
+        stored = unpack(self, "counter", archive)
         for value in 5050, 5051:
             hosts = [start_client(self, PROGRAMS / "replicated_counter", host, stored / host, *self.links)
                      for host in "123"]
@@ -120,13 +120,13 @@ class ReplayOfTheTutorials(Case):
             for ask in hosts:
                 ask.process.kill()
                 ask.process.wait()
-        self.assertEqual(self.promised_levels("counter"), [["level=6"]] * 3)
+        self.assertEqual(self.promised_levels("counter"), [[f"level={level}"]] * 3)
 
-    def test_raft_peer(self):
+    def replay_peer(self, archive):
         def deliveries(text):
             return {(int(index), int(total)) for index, total in re.findall(r"applied index=(\d+) sum=(\d+)\n", text)}
 
-        [stored] = seen = deliveries((unpack(self, "peer", OF_0_8) / "last.txt").read_text())
+        [stored] = seen = deliveries((unpack(self, "peer", archive) / "last.txt").read_text())
         for is_first_start in True, False:
             newest = max(seen)
             peers = [Process(self, [PROGRAMS / "raft_peer", host, f"peer/{host}", *self.links]) for host in "123"]
@@ -139,6 +139,40 @@ class ReplayOfTheTutorials(Case):
         for (index, total), (next_index, next_total) in itertools.pairwise(sorted(seen)):
             self.assertTrue(index < next_index and total < next_total, sorted(seen))
         self.assertEqual(self.promised_levels("peer"), [[]] * 3)
+
+    def test_replicated_counter_of_0_8(self):
+        self.replay_counter(OF_0_8, 6)
+
+    def test_replicated_counter_of_0_9(self):
+        self.replay_counter(OF_0_9, 7)
+
+    def test_raft_peer_of_0_8(self):
+        self.replay_peer(OF_0_8)
+
+    def test_raft_peer_of_0_9(self):
+        self.replay_peer(OF_0_9)
+
+    def test_rooms_of_0_9(self):
+        def answer(ask, line):
+            return wait_for(lambda: not (reply := ask(line)).startswith("failed: ") and [reply], line)[0]
+
+        stored = unpack(self, "rooms", OF_0_9)
+        lines = (stored / "history.txt").read_text().splitlines()
+        histories = {f"room-{number}": line for number, line in enumerate(lines, 1)}
+        self.assertEqual(len(histories), 40)
+        for text in "today", "again":
+            hosts = [start_client(self, PROGRAMS / "rooms", host, stored / host, *self.links) for host in "123"]
+            for ask in hosts:
+                self.assertEqual({room: answer(ask, f"read {room}") for room in histories}, histories)
+            for room, ask in zip(histories, itertools.cycle(hosts)):
+                self.assertEqual(ask(f"say {room} {text}"), "OK")
+                histories[room] += f" | {text}"
+            self.assertEqual(hosts[0](f"say {text} first"), "OK")  # The catalog takes a new room, too.
+            histories[text] = "first"
+            for ask in hosts:
+                ask.process.kill()
+                ask.process.wait()
+        self.assertEqual(self.promised_levels("rooms"), [["level=7"]] * 3)
 
 
 if __name__ == "__main__":

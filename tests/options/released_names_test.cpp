@@ -23,8 +23,8 @@ bool is_flag_of(const std::string& subcommand, const std::string& flag) {
 
 } // namespace
 
-TEST_CASE("Every flag of release 0.8 is still accepted") {
-  std::ifstream names{TROUPE_RELEASED "/4875fbbd/names.txt"};
+TEST_CASE("Every flag of release 0.9 is still accepted") {
+  std::ifstream names{TROUPE_RELEASED "/c001f402/names.txt"};
   int checked = 0;
   for (std::string line; std::getline(names, line);) {
     std::string kind, subcommand, flag;
@@ -36,7 +36,7 @@ TEST_CASE("Every flag of release 0.8 is still accepted") {
     CHECK_FALSE(is_flag_of(subcommand, flag + "-not"));
     ++checked;
   }
-  CHECK(checked == 305);
+  CHECK(checked == 307);
 }
 
 } // namespace troupe

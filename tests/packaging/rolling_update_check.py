@@ -16,7 +16,7 @@ import urllib.request
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 MANIFEST = (TOP / "packaging/kubernetes/troupe.yaml").read_text()
-RELEASE_0_8 = "4875fbbd"
+LAST_RELEASE = "c001f402"
 PROGRAMS = pathlib.Path(sys.argv.pop(1)).resolve()
 
 
@@ -135,9 +135,9 @@ class RollingUpdate(unittest.TestCase):
         self.assertEqual(self.uids(), uids)
 
     def test_an_update_stops_no_second_pod(self):
-        # Release 0.8 founds the cluster. Today's manifest applies over it.
-        released = subprocess.check_output(["git", "show", f"{RELEASE_0_8}:packaging/kubernetes/troupe.yaml"], cwd=TOP)
-        self.kubectl("apply", "-f", "-", manifest=released.decode())
+        # Release 0.9 founds the cluster. Today's manifest applies over it, and changes at least the image.
+        released = subprocess.check_output(["git", "show", f"{LAST_RELEASE}:packaging/kubernetes/troupe.yaml"], cwd=TOP)
+        self.kubectl("apply", "-f", "-", manifest=released.decode().replace("troupe:latest", "troupe:released"))
         uids = self.await_new([0, 1, 2], [None] * 3)
         self.set_ready([0, 1, 2])
         self.kubectl("apply", "-f", "-", manifest=MANIFEST)

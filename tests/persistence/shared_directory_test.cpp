@@ -1,4 +1,4 @@
-// What the tools of this release and of the last one make of a real directory whose log has copies.
+// What the tools make of a real directory whose log has copies.
 #include "real_directory.hpp"
 #include "support.hpp"
 
@@ -8,10 +8,6 @@
 
 #include <doctest/doctest.h>
 
-#include <cstdio>
-#include <cstdlib>
-#include <fstream>
-#include <iterator>
 #include <sstream>
 
 namespace troupe::test {
@@ -48,24 +44,6 @@ TEST_CASE("verify counts copies as their group's entries, and dump names them") 
   std::ostringstream out;
   CHECK(dump_log(*files, scratch / "data", out));
   CHECK(out.str().find("group=1 kind=copy term=2 first=2 last=2") != std::string::npos);
-}
-
-// tests/released builds the old program, and runs this test with --no-skip.
-TEST_CASE("Release 0.8 refuses a log with copies" * doctest::skip()) {
-  const char* old_program = std::getenv("TROUPE_OLD_PROGRAM");
-  if (old_program == nullptr || !std::filesystem::exists(old_program)) {
-    std::puts("skipped: this test needs the program of its release in TROUPE_OLD_PROGRAM");
-    return;
-  }
-  const real_directory scratch;
-  write_copies(scratch / "data");
-  const auto command =
-      "'" + std::string{old_program} + "' log verify '" + scratch / "data" + "' >'" + scratch / "out" + "' 2>&1";
-  CHECK(std::system(command.c_str()) != 0);
-  std::ifstream out{scratch / "out"};
-  const std::string printed{std::istreambuf_iterator<char>{out}, {}};
-  CAPTURE(printed);
-  CHECK(printed.find("a record of type 4, which this program does not know") != std::string::npos);
 }
 
 } // namespace troupe::test

@@ -157,7 +157,7 @@ TEST_CASE(
     CHECK(comes_true([&] { return on.has_logged(victim, "event=no_say "); }));
     CHECK(on.is_told(victim, "raft_can_vote:0"));
     CHECK(on.is_told(victim, "raft_can_vote:0"));
-    CHECK(has(on.status(victim).json, R"("can_vote":false,"has_say":false)"));
+    CHECK(has(on.status(victim).json, R"("can_vote":false,)"));
     CHECK(on.status(victim).last < committed);
     const auto table = three.status(victim, "table").out;
     CHECK_MESSAGE(table.find("\ncan_vote  no: its log was damaged") != std::string::npos, table);

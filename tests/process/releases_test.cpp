@@ -28,6 +28,8 @@ constexpr stored_cluster stored_by_0_6{"8919122e", "plain/", 5};
 constexpr stored_cluster sharded_by_0_6{"8919122e", "sharded/", 5, 4, true};
 constexpr stored_cluster stored_by_0_7{"0c384e42", "plain/", 6};
 constexpr stored_cluster sharded_by_0_7{"0c384e42", "sharded/", 6, 4, true};
+constexpr stored_cluster stored_by_0_9{"c001f402", "plain/", 7};
+constexpr stored_cluster sharded_by_0_9{"c001f402", "sharded/", 7, 4, true};
 
 std::string released_file(const std::string& commit, const std::string& name) {
   return TROUPE_RELEASED "/" + commit + '/' + name;
@@ -191,6 +193,14 @@ TEST_CASE("Four sharded data directories of release 0.7 open whole, and go on be
   check_data_directories(sharded_by_0_7);
 }
 
+TEST_CASE("Three data directories of release 0.9 open whole, and go on being written") {
+  check_data_directories(stored_by_0_9);
+}
+
+TEST_CASE("Four sharded data directories of release 0.9 open whole, and go on being written") {
+  check_data_directories(sharded_by_0_9);
+}
+
 TEST_CASE("A backup of release 0.2 is restored whole") {
   check_backup_in_new_directory(stored_by_0_2);
   check_backup_in_running_cluster(stored_by_0_2);
@@ -236,7 +246,15 @@ TEST_CASE("A backup of release 0.7's shards is restored whole") {
   check_backup_in_running_cluster(sharded_by_0_7);
 }
 
-TEST_CASE("Every command and INFO field of release 0.8 remains") {
+TEST_CASE("A backup of release 0.9 is restored whole") {
+  check_backup_in_new_directory(stored_by_0_9);
+}
+
+TEST_CASE("A backup of release 0.9's shards is restored whole") {
+  check_backup_in_running_cluster(sharded_by_0_9);
+}
+
+TEST_CASE("Every command and INFO field of release 0.9 remains") {
   real_cluster three{3, quick_elections()};
   three.start_all();
   three.set(peer_id{1}, "key", "value"); // Waits until the cluster serves.
@@ -246,7 +264,7 @@ TEST_CASE("Every command and INFO field of release 0.8 remains") {
   for (const auto& each : three.call(peer_id{1}, {"COMMAND", "LIST"}).elements)
     commands.insert(each.text);
 
-  std::ifstream names{released_file("4875fbbd", "names.txt")};
+  std::ifstream names{released_file("c001f402", "names.txt")};
   std::map<std::string, int> checked;
   for (std::string line; std::getline(names, line);) {
     std::string kind, name;
@@ -261,7 +279,7 @@ TEST_CASE("Every command and INFO field of release 0.8 remains") {
   CHECK(checked["info"] == 178);
 }
 
-TEST_CASE("A node reports its release, and the fields that the tool of 0.8 reads") {
+TEST_CASE("A node reports its release, and the fields that the tool of 0.9 reads") {
   real_cluster two{2, quick_elections()};
   two.start_all();
   std::string info, table;
@@ -284,10 +302,8 @@ TEST_CASE("A node reports its release, and the fields that the tool of 0.8 reads
   CHECK(has(info, "\nraft_can_vote:1\r\n"));
   CHECK(has(info, ",can_vote=1\r\n"));
   CHECK(has(table, "connected  can_vote\n"));
-  for (const auto* name : {"can_vote", "has_say"}) {
-    CHECK(status[name] == true);
-    CHECK(status["followers"][0][name] == true);
-  }
+  CHECK(status["can_vote"] == true);
+  CHECK(status["followers"][0]["can_vote"] == true);
 }
 
 } // namespace troupe

@@ -1,5 +1,6 @@
 // Clusters of the last release upgrade to today's program, and go back.
 // tests/released builds the old program and runs these tests with --no-skip, so the label `process` leaves them out.
+#include "app/health/version.hpp"
 #include "app/protocol/slots.hpp"
 #include "tests/process/chance.hpp"
 #include "tests/process/real_cluster.hpp"
@@ -54,6 +55,18 @@ public:
   outcome tool(peer_id at, std::vector<std::string> command) {
     command.insert(command.end(), {"--at", to_string(nodes.cluster.at(at).client)});
     return run_to_end(command);
+  }
+
+  /// Returns whether `troupe status` of that program shows a node's release.
+  [[nodiscard]] bool shows_release(const std::string& program, peer_id at, const std::string& version) {
+    std::string why;
+    auto status = child_process::start(program, {"status", "--at", to_string(nodes.cluster.at(at).client)},
+                                       nodes.scratch / "status.err", {}, why);
+    REQUIRE_MESSAGE(status, why);
+    while (const auto line = status->read_line(fault_patience))
+      if (*line == "version   " + version)
+        return true;
+    return false;
   }
 
   /// Restarts a node with `program`, while the others go on serving.
@@ -208,6 +221,7 @@ void upgrade_and_go_back(const old_cluster& old) {
   const peer_id first{1};
   three.lead_and_write(first);
   roll_to(troupe_program);
+  CHECK(comes_true([&] { return three.shows_release(old_program, first, std::string{release_version}); }));
   roll_to(old_program);
 
   // Once the feature level has risen, there is no way back. A release of the same level can always return.
@@ -276,17 +290,17 @@ void upgrade_full_cache(const old_cluster& old) {
 
 } // namespace
 
-TEST_CASE("A cluster of release 0.8 upgrades node by node under load, and goes back" * doctest::skip()) {
-  upgrade_and_go_back({"0.8.0", 6});
+TEST_CASE("A cluster of release 0.9 upgrades node by node under load, and goes back" * doctest::skip()) {
+  upgrade_and_go_back({"0.9.0", 7});
 }
 
-TEST_CASE("A sharded cluster with TLS of release 0.8 upgrades node by node under load, and goes back"
+TEST_CASE("A sharded cluster with TLS of release 0.9 upgrades node by node under load, and goes back"
           * doctest::skip()) {
-  upgrade_and_go_back({"0.8.0", 6, true});
+  upgrade_and_go_back({"0.9.0", 7, true});
 }
 
-TEST_CASE("A full cache of release 0.8 upgrades node by node, and goes back" * doctest::skip()) {
-  upgrade_full_cache({"0.8.0", 6});
+TEST_CASE("A full cache of release 0.9 upgrades node by node, and goes back" * doctest::skip()) {
+  upgrade_full_cache({"0.9.0", 7});
 }
 
 } // namespace troupe

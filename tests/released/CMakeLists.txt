@@ -1,6 +1,6 @@
-# The last release's examples and program, from git's history. These tests skip in a clone without history.
-set(release 0.8)
-set(commit 4875fbbd)
+# The last release's examples and programs, from git's history. These tests skip in a clone without history.
+set(release 0.9)
+set(commit c001f402)
 set(installed_prefix ${PROJECT_BINARY_DIR}/tests/installed/prefix)
 set(launcher)
 
@@ -43,6 +43,10 @@ function(troupe_released_example name)
     set(test "key/value service of ${release} passes the hardest scenario of lab 3")
     troupe_released_test(${test} ${fixture} ${CMAKE_COMMAND} -E env ${bin}/kv_test --test-case=3B-9:*)
     set_tests_properties("released: ${test}" PROPERTIES FAIL_REGULAR_EXPRESSION "test cases: +0 ")
+  elseif(name STREQUAL sharded_kv)
+    set(test "sharded service of ${release} is linearizable in a world of four clusters")
+    troupe_released_test(${test} ${fixture} ${CMAKE_COMMAND} -E env ${bin}/shard_test --test-case=4B-11:*)
+    set_tests_properties("released: ${test}" PROPERTIES FAIL_REGULAR_EXPRESSION "test cases: +0 ")
   elseif(name STREQUAL foreign_world)
     # An election, agreement without a node, the worst network, and a snapshot that is installed.
     foreach(scenario 2A-2 2B-5 2C-6 2D-2)
@@ -52,14 +56,15 @@ function(troupe_released_example name)
   endif()
 endfunction()
 
-# Only caf_1_account is left out, because it needs CAF 1.1.
-foreach(name bank client counter failover_test foreign_world kv_service locks raft_peer replicated_counter sqlite)
+# Two are left out. caf_1_account needs CAF 1.1. locks calls troupe::connect, whose upgrade step is in the changelog.
+foreach(name bank client counter failover_test foreign_world kv_service over_middleman raft_peer replicated_counter
+             rooms sharded_kv sqlite)
   troupe_released_example(${name})
 endforeach()
 
-# A rolling upgrade needs the old program itself.
+# A rolling upgrade needs the old programs themselves.
 set(old ${CMAKE_CURRENT_BINARY_DIR}/${commit}/program)
-set(build "released: the program of ${release} is built from git's history")
+set(build "released: the programs of ${release} are built from git's history")
 add_test(NAME ${build} COMMAND bash ${CMAKE_CURRENT_SOURCE_DIR}/build_program.sh ${PROJECT_SOURCE_DIR} ${commit} ${old}
                                -G ${CMAKE_GENERATOR} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER})
 set_tests_properties(${build} PROPERTIES FIXTURES_SETUP released_program_${release} TIMEOUT 3600 LABELS released
@@ -72,8 +77,7 @@ foreach(cluster cluster "sharded cluster with TLS" "full cache")
   set_tests_properties("released: ${upgrade}" PROPERTIES ENVIRONMENT TROUPE_OLD_PROGRAM=${old}/troupe TIMEOUT 900
                        FAIL_REGULAR_EXPRESSION "test cases: +0 ")
 endforeach()
-set(refusal "the program of ${release} refuses a shared log with copies")
-troupe_released_test(${refusal} program_${release} persistence_tests --no-skip
-                     "--test-case=Release ${release} refuses a log with copies")
-set_tests_properties("released: ${refusal}" PROPERTIES ENVIRONMENT TROUPE_OLD_PROGRAM=${old}/troupe
-                     FAIL_REGULAR_EXPRESSION "test cases: +0 ")
+set(upgrade "a cluster of rooms of ${release} upgrades host by host under load, and goes back")
+troupe_released_test(${upgrade} program_${release} ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/migration
+                     python3 -B ${PROJECT_SOURCE_DIR}/tests/groups/upgrade_test.py ${old}/rooms $<TARGET_FILE:rooms> -v)
+set_tests_properties("released: ${upgrade}" PROPERTIES TIMEOUT 900)
