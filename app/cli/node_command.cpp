@@ -377,7 +377,6 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
                                      settings.gather};
   const auto on_end = [format = settings.logs_as](const node_end& end) { end_node(end, format); };
   const join_mark mark{*files, settings};
-  const bool is_login_wanted = mark.is_set() && join_address_wants_login(settings, options.credentials);
   running_node node{system, *files, options, stores.root(), on_end};
   mark.store();
   auto for_clients = gateway_options_of(settings, max_clients);
@@ -391,7 +390,7 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   for_clients.stored_limit = limit.load();
   for_clients.store_limit = [limit](std::uint64_t bytes) mutable { return limit.store(bytes); };
   if (mark.is_set()) {
-    for_clients.joining = resp::join_check{is_login_wanted};
+    for_clients.joining = resp::join_check::of_new_member();
     for_clients.on_first_service = [mark] { mark.clear(); };
     for_clients.end_node = [on_end](std::string_view why) { on_end({node_end::reason::failed, std::string{why}}); };
   }

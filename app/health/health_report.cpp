@@ -19,7 +19,7 @@ constexpr std::size_t longest_report_text = 300;
 /// A report's times must be within this bound, so that their sums cannot overflow.
 constexpr std::int64_t largest_report_time = std::int64_t{1} << 60;
 
-/// Passes the first members of a memory report. Release 0.8 expects the two fillers `used_again` and `unused`.
+/// Passes the first members of a memory report. The wire has the two fillers `used_again` and `unused`.
 void visit_memory(const auto& all, auto& of) {
   std::int64_t used_again = of.used;
   bool unused = false;
@@ -56,7 +56,7 @@ void visit_members(Visitor& visit, Part& of) {
     all(of.first, of.second);
 }
 
-/// Passes a report as far as release 0.8 has it. Some members of its parts stand apart from those parts.
+/// Passes a whole report. Some members of its parts stand apart from those parts.
 void visit_report(auto& visit, auto& of) {
   const auto all = [&](auto&... members) { (visit(members), ...); };
   visit(of);
@@ -70,7 +70,7 @@ void visit_report(auto& visit, auto& of) {
   all(of.full_disk_cause, of.missing_file, of.snapshot_lacks_memory, of.certificate_ends_at, of.holds);
   for (auto& each : of.links)
     all(each.recent_breaks, each.last_break);
-  all(of.skipped_scripts, of.rolled_back);
+  all(of.skipped_scripts, of.rolled_back, of.login, of.http_address);
 }
 
 struct report_writer {
@@ -200,8 +200,6 @@ std::string encode(const health_report& report) {
   std::string bytes;
   report_writer write{wire_writer{bytes}};
   visit_report(write, report);
-  write(report.login);
-  write(report.http_address);
   return bytes;
 }
 
@@ -209,12 +207,6 @@ std::optional<health_report> decode_health_report(std::string_view bytes) {
   health_report report;
   report_reader read{wire_reader{bytes}};
   visit_report(read, report);
-  if (read.in.complete()) {
-    report.login.state = login_state::unreported;
-  } else {
-    read(report.login);
-    read(report.http_address);
-  }
   return read.in.sound() ? std::optional{std::move(report)} : std::nullopt;
 }
 

@@ -88,7 +88,6 @@ struct health_report {
   std::vector<lasting_hold> holds;
   std::uint64_t skipped_scripts = 0; ///< See `service_state`.
   std::vector<peer_id> rolled_back;  ///< In any group that it leads.
-  // Release 0.8 ends here.
   login_report login;
   std::string http_address; ///< HOST:PORT as it is bound. Empty without HTTP.
 

@@ -8,7 +8,6 @@ namespace troupe::resp {
 
 /// Health reports carry these numbers, so they never change.
 enum class login_state : std::uint8_t {
-  unreported = 0,       ///< The node runs release 0.8 or older.
   undecided = 1,        ///< It does not know the users yet, is a new member that waits, or has no Redis clients.
   no_password = 2,      ///< `default` has `nopass`, and the node has no password of its own.
   own_password = 3,     ///< `default` has `nopass`, so the node's own password counts.

@@ -32,10 +32,8 @@ void join_check::step(peer_id self, const login_report& own, const member_logins
   // A report that names the cluster's rules is from another version of the users than this node has.
   const auto is_awaited = [&](const auto& each) {
     const auto its = login_of(each.first, others);
-    return is_other(each) && !its.goes_by_own_settings() && its.state != login_state::unreported
-        && its.state != login_state::refusing;
+    return is_other(each) && !its.goes_by_own_settings() && its.state != login_state::refusing;
   };
-  const auto is_older = [](const auto& each) { return each.second.state == login_state::unreported; };
   if (own.state != login_state::no_password || std::ranges::none_of(members.members, is_other)
       || std::ranges::any_of(others, is_no_stricter))
     verdict_ = verdict::serves;
@@ -43,8 +41,6 @@ void join_check::step(peer_id self, const login_report& own, const member_logins
     return;
   else if (is_open_beside_all(own, others))
     verdict_ = verdict::refuses;
-  else if (std::ranges::any_of(others, is_older))
-    verdict_ = join_address_wants_login_ ? verdict::refuses : verdict::serves;
 }
 
 // Only members that serve count. Otherwise two new members might each rely on the other.

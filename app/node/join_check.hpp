@@ -30,9 +30,11 @@ public:
 
   /// For a founder, or a member that has served before.
   join_check() = default;
-  /// For a new member. Older releases report no login. If all others run one, `join_address_wants_login` decides.
-  explicit join_check(bool join_address_wants_login)
-      : verdict_{verdict::undecided}, join_address_wants_login_{join_address_wants_login} {}
+  [[nodiscard]] static join_check of_new_member() {
+    join_check check;
+    check.verdict_ = verdict::undecided;
+    return check;
+  }
 
   /// Decides, if the reports suffice. `members` includes `self`.
   void step(peer_id self, const login_report& own, const member_logins& others, const membership& members, instant now);
@@ -40,7 +42,6 @@ public:
 
 private:
   verdict verdict_ = verdict::serves;
-  bool join_address_wants_login_ = false;
   std::optional<instant> waits_until_;
 };
 

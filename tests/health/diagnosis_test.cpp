@@ -232,10 +232,8 @@ TEST_CASE("A report survives the wire without its control characters, and a cut 
   REQUIRE(read);
   report.release = "0.3?[2J";
   CHECK(encode(*read) == encode(report));
-  const auto end_of_0_8 = bytes.size() - bytes_of_0_9;
-  CHECK(resp::decode_health_report(bytes.substr(0, end_of_0_8)).value().login.state == resp::login_state::unreported);
   for (std::size_t size = 0; size < bytes.size(); ++size)
-    CHECK(resp::decode_health_report(bytes.substr(0, size)).has_value() == (size == end_of_0_8));
+    CHECK_FALSE(resp::decode_health_report(bytes.substr(0, size)));
   report.http_address = "[::1]:7201";
   CHECK(resp::decode_health_report(encode(report)).value().http_address == report.http_address);
 }

@@ -20,9 +20,6 @@ namespace troupe::diagnosis_test {
 using namespace std::chrono_literals;
 using lines = std::vector<std::string>;
 
-/// The bytes that release 0.9 appends to the report of a node without HTTP.
-inline constexpr std::size_t bytes_of_0_9 = 5;
-
 struct virtual_node {
   peer_state peer;
   resp::health_monitor monitor;

@@ -16,7 +16,6 @@ constexpr login_report no_login{login_state::no_password};
 constexpr login_report password{login_state::own_password};
 constexpr login_report certificate{login_state::no_password, true};
 constexpr login_report both{login_state::own_password, true};
-constexpr login_report older{login_state::unreported};
 constexpr login_report starting{login_state::undecided};
 constexpr login_report refusing{login_state::refusing};
 constexpr login_report cluster_rules{login_state::cluster_rules};
@@ -47,7 +46,6 @@ TEST_CASE("logins: a new member refuses only if it would be open beside all othe
     std::vector<login_report> others; ///< Of three members. The rest are down.
     verdict at_once;
     verdict later;
-    bool join_address_wants_login = false;
   };
   constexpr auto serves = verdict::serves;
   constexpr auto waits = verdict::undecided;
@@ -58,9 +56,6 @@ TEST_CASE("logins: a new member refuses only if it would be open beside all othe
                         {"it has only half", certificate, {both, both, both}, refuses, refuses},
                         {"one is down", no_login, {password, password}, waits, refuses},
                         {"one is a new member, too", no_login, {password, password, refusing}, refuses, refuses},
-                        {"one is older", no_login, {password, password, older}, refuses, refuses},
-                        {"all are older", no_login, {older, older, older}, refuses, refuses, true},
-                        {"all are older and open", no_login, {older, older, older}, serves, serves},
                         {"one is open", no_login, {password, no_login}, serves, serves},
                         {"it has a password", password, {both, both, both}, serves, serves},
                         {"all have only certificates", certificate, {certificate}, serves, serves},
@@ -69,7 +64,7 @@ TEST_CASE("logins: a new member refuses only if it would be open beside all othe
                         {"it does not know the users", starting, {password, password, password}, waits, waits},
                         {"the others are slow", no_login, {starting, cluster_rules}, waits, waits}}) {
     CAPTURE(each.name);
-    join_check check{each.join_address_wants_login};
+    auto check = join_check::of_new_member();
     check.step(self, each.own, from_node_1_on(each.others), with_voters(3), instant{});
     CHECK(check.result() == each.at_once);
     check.step(self, each.own, from_node_1_on(each.others), with_voters(3), instant{} + join_check::patience);
@@ -79,7 +74,7 @@ TEST_CASE("logins: a new member refuses only if it would be open beside all othe
 
 TEST_CASE("logins: a new member that refuses ends only if the others keep a quorum") {
   CHECK_FALSE(is_dispensable(self, from_node_1_on({password}), with_voters(1)));
-  CHECK(is_dispensable(self, from_node_1_on({password, older}), with_voters(2)));
+  CHECK(is_dispensable(self, from_node_1_on({password, no_login}), with_voters(2)));
   CHECK_FALSE(is_dispensable(self, from_node_1_on({password, refusing}), with_voters(2)));
   CHECK_FALSE(is_dispensable(self, from_node_1_on({password, password}), with_voters(3)));
   auto with_learner = with_voters(1);

@@ -56,7 +56,7 @@ join_ticket check_ticket(const node_settings& node, const tls::shared_credential
             + " does not accept this node's certificate from a client; calling the members that the ticket names");
     return ticket;
   }
-  if (is_open(node)) // An older release knows no OPEN. The node then finds out after it has joined.
+  if (is_open(node))
     if (const auto reply =
             client.call({"TROUPE", "JOIN", std::to_string(ticket.id.value()), ticket.secret, "OPEN"}, 10s);
         reply.is_error("NOAUTH"))
@@ -80,16 +80,6 @@ join_ticket check_ticket(const node_settings& node, const tls::shared_credential
                    words + "; "
                        + (is_used ? used_ticket_remedy(ticket.id, has_quorum)
                                   : "check the address, or get a new ticket with troupe member add")};
-}
-
-bool join_address_wants_login(const node_settings& node, const tls::shared_credentials& credentials) {
-  if (node.join.host.empty() || !is_open(node))
-    return false;
-  const auto ping = [&](const tls::shared_credentials& with) {
-    return resp_client::connect(node.join, 2s, with).call({"PING"}, 2s);
-  };
-  const auto reply = ping(begins_with_tls(node) ? credentials : nullptr);
-  return (reply.is_error("DENIED") && !node.certificates.ca.empty() ? ping(credentials) : reply).is_error("NOAUTH");
 }
 
 } // namespace troupe

@@ -17,7 +17,4 @@ struct join_error {
 /// `credentials` is null without TLS. Throws `join_error`, and `storage_error` if the directory is damaged.
 [[nodiscard]] join_ticket check_ticket(const node_settings& node, const tls::shared_credentials& credentials);
 
-/// Returns whether this node asks for no login, and the member at `--join` does. False if that member does not reply.
-[[nodiscard]] bool join_address_wants_login(const node_settings& node, const tls::shared_credentials& credentials);
-
 } // namespace troupe
