@@ -95,7 +95,7 @@ struct group_host::inside {
     access.keeper = running.group_keeper();
     access.acceptor = running.acceptor();
     if (access.observer)
-      access.observer->attach(system, running);
+      access.observer->attach(system, running, {});
   }
 
   // Plain threads may call at the same time, and have no mailbox to take turns in: the later ones wait here.

@@ -1,6 +1,7 @@
 // The managed interface: a running node with a port, and, unless it is given one, an actor system of its own.
 #include "actors/managed_node.hpp"
 
+#include "actors/connect/client_listener.hpp"
 #include "actors/groups/kind_levels.hpp"
 #include "actors/hosted_group.hpp"
 #include "actors/link/tickets.hpp"
@@ -206,6 +207,7 @@ void set_levels(node_options& options, const node_config& config, const state_ma
 node_options options_of(const node_config& config, const state_machine* machine, const sharding::setup* shards,
                         bool is_replicated_actor) {
   require_sound(config);
+  check_client_access(config, is_replicated_actor);
   std::random_device dice;
   node_options options;
   options.cluster = config.cluster;
@@ -327,9 +329,12 @@ void finish_exit_in_on_end() {
   std::_Exit(*own_exit_code);
 }
 
-void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer) try {
+void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer,
+                        const caf::actor& clients) try {
   if (const auto loaded = credentials_of(config)) {
     caf::anon_send(acceptor, credentials_reloaded{loaded});
+    if (clients)
+      caf::anon_send(clients, credentials_reloaded{loaded});
     if (observer != nullptr)
       observer->renew(loaded);
   }
@@ -353,6 +358,8 @@ struct node::inside {
   port_actor public_port;
   caf::actor courier; ///< Null without an agenda.
   caf::actor relay;   ///< Likewise.
+  caf::actor clients; ///< Null unless the node serves remote clients.
+  std::string clients_bound;
   std::string bound;
   acceptor_actor acceptor;
   sharding::shard_handle shards; ///< Null unless the node is sharded.
@@ -369,9 +376,12 @@ struct node::inside {
         peer{running->peer()}, whole{running->whole()}, bound{to_string(running->bound())},
         acceptor{running->acceptor()}, shards{running->shards()}, shard_count{shards_in_name(config.cluster)},
         started_with{config} {
+    client_sockets sockets{config.clients};
     open_port(describe_program(machine, {config.id, running->start_id()}, config.options, typed));
+    clients = caf::actor_cast<caf::actor>(sockets.serve(system, config, running->credentials(), port));
+    clients_bound = sockets.bound();
     if (observer)
-      observer->attach(system, *running);
+      observer->attach(system, *running, clients);
   } catch (...) {
     rethrow_renamed();
   }
@@ -436,7 +446,7 @@ struct node::inside {
         observer->stop();
       // The port hears of the peer's end, and answers what still waits.
       const blocking_caller self{system};
-      for (const auto& each : {caf::actor_cast<caf::actor>(peer), caf::actor_cast<caf::actor>(port), courier, relay})
+      for (const auto& each : {caf::actor_cast<caf::actor>(peer), caf::actor_cast<caf::actor>(port), courier, relay, clients})
         if (each) {
           self->monitor(each);
           self->receive([](const caf::down_msg&) {});
@@ -543,6 +553,10 @@ peer_state node::state() const {
   self->request(inside_->peer, caf::infinite, ask_state{})
       .receive([&](peer_state& state) { answer = std::move(state); },
                [&](const caf::error&) { answer.role = "stopped"; });
+  if (inside_->clients)
+    self->request(inside_->clients, caf::infinite, ask_client_counts{})
+        .receive([&](client_counts& counts) { answer.clients = std::move(counts); },
+                 [&](const caf::error&) { answer.clients.emplace(); });
   return for_embedder(std::move(answer));
 }
 
@@ -596,8 +610,12 @@ std::string node::listening_at() const {
   return inside_->bound;
 }
 
+std::string node::serving_clients_at() const {
+  return inside_->clients_bound;
+}
+
 void node::reload_certificates() {
-  renew_certificates(inside_->started_with, inside_->acceptor, inside_->observer.get());
+  renew_certificates(inside_->started_with, inside_->acceptor, inside_->observer.get(), inside_->clients);
 }
 
 void node::stop() {

@@ -29,7 +29,8 @@ namespace troupe {
 /// That `exit` destroys a static node on one of the node's own threads, which would wait for itself.
 void finish_exit_in_on_end();
 
-/// Executes `node::reload_certificates`. `observer` may be null.
-void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer);
+/// Executes `node::reload_certificates`. `observer` and the listener for `clients` may be null.
+void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer,
+                        const caf::actor& clients = {});
 
 } // namespace troupe

@@ -97,6 +97,8 @@ public:
   /// Null unless the node is sharded.
   [[nodiscard]] sharding::shard_handle shards() const { return shards_ ? shards_->handle() : sharding::shard_handle{}; }
 
+  /// Returns those of the start. Null if TLS is off.
+  [[nodiscard]] const tls::shared_credentials& credentials() const { return credentials_; }
   /// Takes `credentials_reloaded` for all links.
   [[nodiscard]] const acceptor_actor& acceptor() const { return acceptor_; }
 
@@ -118,6 +120,7 @@ private:
              const std::string& obstacle);
 
   caf::actor_system& system_;
+  tls::shared_credentials credentials_;
   std::shared_ptr<data_directory> directory_;
   peer_troupe troupe_;
   std::optional<sharding::shard_node> shards_;
@@ -137,8 +140,8 @@ private:
 class node_observer {
 public:
   virtual ~node_observer() = default;
-  /// Any actors that it spawns must end with the node.
-  virtual void attach(caf::actor_system& system, const running_node& node) = 0;
+  /// Any actors that it spawns must end with the node. `clients` is the listener for remote clients, or null.
+  virtual void attach(caf::actor_system& system, const running_node& node, const caf::actor& clients) = 0;
   /// Any thread may call it, also after `stop`.
   virtual void renew(tls::shared_credentials credentials) = 0;
   /// The node has ended. Closes the port.

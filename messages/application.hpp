@@ -57,6 +57,7 @@ struct applied {
   duration hashing_took{};                     ///< The part of `took` that `state_machine::state_hash` took.
   std::optional<std::int64_t> clock_offset = {}; ///< See `log_offsets::clock`.
   bool awaits_up_to_date = false; ///< The applier needs `apply_entries::up_to_date`, even if no entries come.
+  std::uint64_t id_floor = 0;     ///< See `log_offsets::id_floor`.
 };
 
 /// The applier has finished some work. Entries that no `applied` reports yet show in its `finished_index`.

@@ -54,7 +54,8 @@ handle_message take_handle_message(number_reader& in) {
   switch (in.next<handle_message_kind>()) {
   case handle_message_kind::ping: return handle_ping{in.next(), take_names(in)};
   case handle_message_kind::requests: return take_requests(in);
-  case handle_message_kind::status: return host_status{in.next<bool>(), in.next<bool>(), take_names(in)};
+  case handle_message_kind::status:
+    return host_status{in.next<bool>(), in.next<bool>(), {in.next(), in.next()}, take_names(in)};
   case handle_message_kind::answers: return take_answers(in);
   }
   return {};
@@ -71,7 +72,8 @@ std::string encode(const handle_ping& ping) {
 
 std::string encode(const host_status& status) {
   std::string bytes;
-  put_numbers(bytes, handle_message_kind::status, status.has_leader, status.has_monitors);
+  put_numbers(bytes, handle_message_kind::status, status.has_leader, status.has_monitors, status.cluster.id,
+              status.cluster.floor);
   put_names(bytes, status.tags);
   return bytes;
 }

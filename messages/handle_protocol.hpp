@@ -1,14 +1,15 @@
 /// \file
 /// What a handle from `connect` and a host's port send each other (docs/decisions/0050-client-handles.md).
-/// A CAF message holds `handle_protocol` and a string. So neither side registers a type. All numbers are varints.
+/// actors/connect/client_channel.hpp carries these messages. All numbers are varints.
 ///
 ///     ping       1 | session | count | signatures
 ///     requests   2 | attempt | session | oldest | up to the end, each: step | number | actor | content
-///     status     3 | has leader | has monitors | count | tags
+///     status     3 | has leader | has monitors | cluster id | id floor | count | tags
 ///     answers    4 | up to the end, each: attempt | step | number | refusal or 0 | answer or cause
 #pragma once
 
 #include "messages/session_commands.hpp"
+#include "troupe/client_messages.hpp"
 #include "troupe/raft_messages.hpp"
 
 #include <string>
@@ -18,7 +19,15 @@
 
 namespace troupe {
 
-inline constexpr std::uint64_t handle_protocol = 1;
+/// No setting lets a host take a larger request, so a handle refuses it.
+inline constexpr std::size_t most_request_bytes = std::size_t{32} << 20;
+/// Bounds a handle's message: one largest read, one largest command, and a window of others.
+inline constexpr std::size_t most_handle_message_bytes = 2 * most_request_bytes + (std::size_t{4} << 20);
+
+/// Errors and logs name this step when they meet the other end of release 0.9.
+inline constexpr std::string_view client_upgrade_step =
+    "release 0.9 carried troupe::connect over publish. Replace that by config.clients at one host, then upgrade the "
+    "clients, and then the other hosts";
 
 /// Returns whether a replicated actor's message is a read. See `typed_parts::read_bit`.
 [[nodiscard]] constexpr bool is_read_message(std::string_view content) {
@@ -36,9 +45,16 @@ struct handle_requests {
   std::vector<session_command> all = {};
 };
 
+/// Tells clusters of one name apart.
+struct cluster_mark {
+  std::uint64_t id = 0;    ///< 0 while the host's cluster is not founded.
+  std::uint64_t floor = 0; ///< See `agenda::id_floor`. A restored cluster has a later one than its original.
+};
+
 struct host_status {
   bool has_leader = false;
   bool has_monitors = false;
+  cluster_mark cluster = {};
   /// For each signature of the ping: the bytes with which that message begins. Empty if the host does not take it.
   std::vector<std::string_view> tags = {};
 };

@@ -26,6 +26,7 @@ struct peer_news {
   evaluation_report evaluation = {}; ///< The newest that this peer has made or received.
   /// Why this peer's log takes no commands.
   disk_fault log_fault = disk_fault::none;
+  std::uint64_t id_floor = 0; ///< As far as this peer has applied its log. See `agenda::id_floor`.
 
   /// Returns whether `leadership` differs from that of `before`.
   [[nodiscard]] bool changes_leadership(const peer_news& before) const {

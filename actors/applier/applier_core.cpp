@@ -399,6 +399,7 @@ void applier_core::finish_front() {
 applied applier_core::report_applied(std::size_t bytes) const {
   applied report{group_, applied_, bytes, hashes_.newest(), level_, machine_->time_offset(), report_agenda()};
   report.clock_offset = offsets_.clock;
+  report.id_floor = offsets_.id_floor;
   report.awaits_up_to_date = tags_.awaits_goal();
   return report;
 }

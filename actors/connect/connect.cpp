@@ -1,15 +1,17 @@
-// troupe/connect.hpp: the user's handle, and the actor of its session. Hosts and timers keep the second one alive.
+// troupe/connect.hpp: the user's handle, and the actor of its session. Sockets and timers keep the second one alive.
 // So only the first can show that the user has dropped the handle.
 #include "troupe/connect.hpp"
 
 #include "actors/connect/handle_core.hpp"
-#include "actors/connect/probe.hpp"
+#include "actors/connect/host_connection.hpp"
+#include "actors/link/resolver.hpp"
 #include "actors/link/url_password.hpp"
 #include "actors/loop/calling_thread.hpp"
 #include "actors/loop/stray_messages.hpp"
 #include "actors/placement.hpp"
 #include "messages/program_version.hpp"
 
+#include <filesystem>
 #include <map>
 #include <memory>
 #include <set>
@@ -26,16 +28,11 @@ struct handle_request {
 struct handle_due {
   instant due;
 };
-struct host_probed {
-  std::size_t host = 0;
-  std::expected<endpoint, std::string> found;
-};
 
 } // namespace troupe
 
 TROUPE_LOCAL_MESSAGE(handle_request)
 TROUPE_LOCAL_MESSAGE(handle_due)
-TROUPE_LOCAL_MESSAGE(host_probed)
 TROUPE_LOCAL_MESSAGE(handle_event::actor_exited)
 TROUPE_LOCAL_MESSAGE(handle_event::released)
 
@@ -45,11 +42,23 @@ namespace {
 
 using client_signatures = std::vector<typed_parts::client_signature>;
 
+/// Returns null without files.
+tls::shared_credentials credentials_of(const tls_files& files) {
+  return files.certificate.empty() ? nullptr : std::make_shared<const tls::credentials>(files);
+}
+
 /// It also reports its senders' exits. So an exit follows that sender's last request through one mailbox.
 class handle_front final : public seam::actor<caf::event_based_actor> {
 public:
-  handle_front(caf::actor_config& config, caf::actor session, client_signatures signatures)
-      : seam::actor<caf::event_based_actor>{config}, session_{std::move(session)}, signatures_{std::move(signatures)} {}
+  handle_front(caf::actor_config& config, caf::actor session, client_signatures signatures, tls_files certificates)
+      : seam::actor<caf::event_based_actor>{config}, session_{std::move(session)},
+        certificates_{std::move(certificates)}, signatures_{std::move(signatures)} {}
+
+  /// Any thread may call it, because it reads only constant members.
+  void reload_certificates() const {
+    if (const auto loaded = credentials_of(certificates_))
+      caf::anon_send(session_, credentials_reloaded{loaded});
+  }
 
   [[nodiscard]] const char* name() const override { return "troupe.handle"; }
 
@@ -99,51 +108,36 @@ private:
     return known->second;
   }
 
-  caf::actor session_;
+  const caf::actor session_;
+  const tls_files certificates_;
   client_signatures signatures_;
   std::map<caf::actor_addr, std::uint64_t> senders_;
   std::uint64_t last_sender_ = 0;
 };
 
 /// It has a thread of its own. So its signs of life leave while the program's actors keep all workers busy.
-class handle_session final : public on_loop<caf::event_based_actor> {
+class handle_session final : public on_loop_with_sockets<caf::event_based_actor> {
 public:
-  handle_session(caf::actor_config& config, caf::actor middleman, std::vector<endpoint> addresses,
-                 client_signatures signatures, std::unique_ptr<handle_core> core, std::shared_ptr<prober> probes)
-      : on_loop{config}, middleman_{std::move(middleman)}, addresses_{std::move(addresses)},
-        signatures_{std::move(signatures)}, core_{std::move(core)}, probes_{std::move(probes)},
-        hosts_(addresses_.size()) {}
+  handle_session(caf::actor_config& config, std::vector<endpoint> addresses, std::string cluster,
+                 tls::shared_credentials credentials, client_signatures signatures, std::unique_ptr<handle_core> core)
+      : on_loop_with_sockets<caf::event_based_actor>{config}, addresses_{std::move(addresses)}, cluster_{std::move(
+                                                                                                    cluster)},
+        credentials_{std::move(credentials)}, signatures_{std::move(signatures)}, core_{std::move(core)} {}
 
   [[nodiscard]] const char* name() const override { return "troupe.handle-session"; }
 
   caf::behavior make_behavior() override {
     set_error_handler([](caf::scheduled_actor*, caf::error&) {});
     set_default_handler(drop_stray_message);
-    set_down_handler([this](const caf::down_msg& m) { note_down(m); });
     request_end_of_turn();
     return {
         [this](handle_request& m) { return take(m); },
-        [this](std::uint64_t protocol, const std::string& bytes) {
-          const auto from = std::ranges::find(hosts_, caf::actor_cast<caf::actor>(current_sender()));
-          if (protocol == handle_protocol && current_sender() && from != hosts_.end())
-            step(handle_event::received{static_cast<std::size_t>(from - hosts_.begin()), bytes});
-        },
         [this](handle_event::actor_exited& m) { step(std::move(m)); },
         [this](handle_event::released m) { step(m); },
         [this](handle_due m) { step(handle_event::timer{m.due}); },
-        [this](const host_probed& m) {
-          if (!has_ended_)
-            m.found ? connect_to(m.host, *m.found) : lose(m.host, m.found.error());
-        },
+        [this](const addresses_resolved& m) { note_addresses(m); },
+        [this](const credentials_reloaded& m) { renew_tls(credentials_ = m.credentials); },
     };
-  }
-
-  void on_end() override {
-    std::exchange(probes_, nullptr)->cancel(); // The middleman may keep this actor for long.
-    for (const auto& each : std::exchange(hosts_, {}))
-      if (each)
-        demonitor(each.address());
-    middleman_ = nullptr;
   }
 
 private:
@@ -151,9 +145,11 @@ private:
     caf::response_promise promise;
     std::size_t signature = 0;
   };
-
-  /// A host may freeze right after its probe.
-  static constexpr std::chrono::seconds reply_timeout{10};
+  struct connection {
+    stream* socket = nullptr;
+    host_connection protocol;
+    std::uint64_t received_bytes = 0; ///< Those that the core knows of.
+  };
 
   caf::response_promise take(handle_request& m) {
     auto promise = make_response_promise();
@@ -162,39 +158,39 @@ private:
     return promise;
   }
 
-  void note_down(const caf::down_msg& m) {
-    for (std::size_t host = 0; host < hosts_.size(); ++host)
-      if (hosts_[host] && hosts_[host].address() == m.source)
-        lose(host, "its connection has ended");
-  }
-
   template <class Event>
   void step(Event event) {
-    if (!has_ended_)
-      execute(core_->step(std::move(event), clock().now()));
     request_end_of_turn();
+    execute(core_->step(std::move(event), clock().now()));
   }
 
-  // An actor system of CAF 0.17 never ends if its middleman is connecting then. So this actor outlasts its connects.
+  // On a thin link, one record of TLS may take longer to arrive than the core waits for a sign of life.
   void end_turn() override {
-    if (!has_ended_)
-      execute(core_->step(handle_event::flush{}, clock().now()));
-    if (has_ended_ && connects_ == 0)
-      quit();
+    const auto now = clock().now();
+    for (auto& [host, each] : connections_)
+      if (std::exchange(each.received_bytes, each.socket->received_bytes()) != each.socket->received_bytes())
+        execute(core_->step(handle_event::alive{host}, now));
+    execute(core_->step(handle_event::flush{}, now));
   }
 
   void execute(handle_output out) {
-    for (auto& each : out.messages)
-      each.may_be_rejected ? ask(each) : send(hosts_[each.host], handle_protocol, std::move(each.bytes));
+    for (const auto host : out.closes)
+      connections_.extract(host).mapped().socket->close();
+    for (auto& [host, bytes] : out.messages) {
+      auto& to = connections_.at(host);
+      to.protocol.channel().send(link_frame::client_message, std::move(bytes));
+      write(to);
+    }
     for (const auto& [waiter, how] : out.replies)
       reply(waiting_.extract(waiter).mapped(), how);
-    has_ended_ = out.has_ended;
-    if (has_ended_)
-      return;
-    for (const auto host : out.dials)
-      probe(host);
+    if (out.has_ended)
+      return quit();
     if (out.timer)
       delayed_send(this, std::max(*out.timer - clock().now(), duration::zero()), handle_due{*out.timer});
+    for (const auto name : out.lookups)
+      look_up(name);
+    for (const auto& [host, address] : out.dials)
+      dial(host, address);
   }
 
   void reply(waiting_request& to, const outcome& how) try {
@@ -210,68 +206,115 @@ private:
     to.promise.deliver(caf::make_error(caf::sec::runtime_error, words));
   }
 
-  // The thread shares only `prober`, and sends one message.
-  void probe(std::size_t host) try {
-    seam::start_thread(system(), [probes = probes_, host, where = addresses_[host], asker = caf::actor{this}] {
-      caf::anon_send(asker, host_probed{host, probes->probe(where)});
-    });
-  } catch (const std::exception& failure) {
-    send(this, host_probed{host, std::unexpected{std::string{"no thread could start: "} + failure.what()}});
+  // -- sockets
+  // ---------------------------------------------------------------------------------------------------------
+
+  void look_up(std::size_t name) {
+    if (auto numeric = numeric_addresses(addresses_[name]); !numeric.empty())
+      note_addresses({name, std::move(numeric), {}});
+    else
+      spawn_resolver(system(), addresses_[name], name, caf::actor_cast<lookup_asker>(this));
   }
 
-  void connect_to(std::size_t host, const endpoint& where) {
-    ++connects_;
-    request(middleman_, reply_timeout, caf::connect_atom_v, where.host, where.port)
-        .then(
-            [this, host](const caf::node_id&, const caf::strong_actor_ptr& found, const std::set<std::string>&) {
-              --connects_;
-              if (!found)
-                return lose(host, "no actor is published there");
-              monitor(hosts_[host] = caf::actor_cast<caf::actor>(found));
-              step(handle_event::connected{host});
-            },
-            [this, host](const caf::error& why) {
-              --connects_;
-              lose(host, "it is no published actor's port, or has just failed: " + compat::render(system(), why));
-            });
+  void note_addresses(const addresses_resolved& m) {
+    if (m.addresses.empty())
+      return step(handle_event::looked_up{m.attempt, std::unexpected{m.trouble}});
+    std::vector<std::string> all(m.addresses.size());
+    std::ranges::transform(m.addresses, all.begin(), [](const socket_address& each) { return to_string(each); });
+    step(handle_event::looked_up{m.attempt, std::move(all)});
   }
 
-  void lose(std::size_t host, std::string why) {
-    hosts_[host] = nullptr;
-    step(handle_event::disconnected{host, std::move(why)});
+  void dial(std::size_t host, const std::string& address) {
+    link_options options;
+    options.dead_after = host_watch::dial_deadline; // The kernel then gives up only after the core.
+    const auto numeric = numeric_addresses(parse_endpoint(address).value_or(endpoint{}));
+    const auto begun = numeric.empty() ? "it is no address" : begin_connect(numeric.front(), options);
+    if (const auto* trouble = std::get_if<std::string>(&begun))
+      return step(handle_event::disconnected{host, {.words = *trouble}});
+    auto& socket = add_stream(std::get<int>(begun));
+    socket.tag = host;
+    if (credentials_)
+      socket.start_tls(credentials_, tls::to_any_node(cluster_));
+    write(connections_.emplace(host, connection{&socket, host_connection{cluster_}}).first->second);
   }
 
-  // Only a request brings an error back. A host's status comes as a message of its own.
-  void ask(handle_output::message& ping) {
-    request(hosts_[ping.host], reply_timeout, handle_protocol, std::move(ping.bytes))
-        .then([] {},
-              [this, host = ping.host, asked = hosts_[ping.host]](const caf::error& why) {
-                if (why == caf::sec::unexpected_message && hosts_[host] == asked)
-                  step(handle_event::ping_rejected{host});
-              });
+  static void write(connection& to) {
+    to.protocol.channel().fill(to.socket->output(), to.socket->unsent());
+    to.socket->flush();
   }
 
-  caf::actor middleman_;
+  void hear(stream& from, std::string_view bytes) override {
+    const std::size_t host = from.tag;
+    auto out = connections_.at(host).protocol.step(bytes);
+    request_end_of_turn();
+    if (out.is_accepted)
+      step(handle_event::connected{host});
+    for (const auto& each : out.messages)
+      if (!from.is_closed())
+        step(handle_event::received{host, each});
+    if (out.end && !from.is_closed())
+      disconnect(from, *std::move(out.end));
+  }
+
+  // A shrinking backlog shows that the host reads. A few bytes that fit into the kernel's buffer do not.
+  void hear_taken(stream& by, std::size_t /*bytes*/) override {
+    auto& own = connections_.at(by.tag);
+    if (by.unsent() > 0 || own.protocol.channel().queued_bytes() > 0)
+      step(handle_event::alive{by.tag});
+    write(own);
+  }
+
+  void lose(stream& lost) override {
+    const bool was_answered_plainly = lost.tls_session() != nullptr && lost.tls_session()->was_answered_plainly();
+    disconnect(lost, connections_.at(lost.tag).protocol.trouble_at_end(lost.tls_trouble(), was_answered_plainly));
+  }
+
+  void disconnect(stream& socket, host_trouble why) {
+    socket.close();
+    connections_.erase(socket.tag);
+    step(handle_event::disconnected{socket.tag, std::move(why)});
+  }
+
   std::vector<endpoint> addresses_;
+  std::string cluster_;
+  tls::shared_credentials credentials_; ///< Null without TLS.
   client_signatures signatures_;
   std::unique_ptr<handle_core> core_;
-  std::shared_ptr<prober> probes_;
-  std::vector<caf::actor> hosts_; ///< Null while not connected.
+  std::map<std::size_t, connection> connections_; ///< By host.
   std::unordered_map<std::uint64_t, waiting_request> waiting_;
   std::uint64_t last_waiter_ = 0;
-  std::size_t connects_ = 0; ///< Those that the middleman has not replied to.
-  bool has_ended_ = false;
 };
+
+/// Returns the files with absolute paths, which also hold after a `chdir`.
+tls_files checked_certificates(tls_files files) {
+  auto& [certificate, key, ca, crl] = files;
+  if (!(certificate + key + ca + crl).empty() && (certificate.empty() || key.empty() || ca.empty()))
+    throw std::invalid_argument{"connect: certificates need a certificate, its key and a ca. "
+                                "troupe cert client --name NAME makes the first two"};
+  for (auto* path : {&certificate, &key, &ca, &crl})
+    if (!path->empty())
+      *path = std::filesystem::absolute(*path).string();
+  return files;
+}
 
 } // namespace
 
-caf::actor typed_parts::spawn_handle(caf::actor_system& system, caf::actor middleman,
-                                     const std::vector<std::string>& addresses, const connect_options& options,
-                                     std::vector<client_signature> signatures) {
+void typed_parts::reload_handle_certificates(const caf::actor& handle) {
+  const auto* front =
+      handle ? dynamic_cast<const handle_front*>(caf::actor_cast<caf::abstract_actor*>(handle)) : nullptr;
+  if (front == nullptr)
+    throw std::invalid_argument{"reload_certificates: this is no handle from troupe::connect"};
+  front->reload_certificates();
+}
+
+caf::actor typed_parts::spawn_handle(caf::actor_system& system, const std::vector<std::string>& addresses,
+                                     const connect_options& options, std::vector<client_signature> signatures) {
   if (addresses.empty())
     throw std::invalid_argument{"connect: there is no address. Name each host as HOST:PORT"};
   if (options.timeout <= duration::zero())
     throw std::invalid_argument{"connect: timeout must be positive"};
+  if (options.cluster.empty() || options.cluster.size() > longest_cluster_name)
+    throw std::invalid_argument{"connect: cluster must have 1 to 255 bytes. Give the hosts' config.cluster"};
   std::vector<endpoint> parsed;
   for (const auto& each : addresses) {
     const auto where = parse_endpoint(each);
@@ -280,14 +323,15 @@ caf::actor typed_parts::spawn_handle(caf::actor_system& system, caf::actor middl
                                   + "\" is no address; HOST:PORT or [V6]:PORT is"};
     parsed.push_back(*where);
   }
+  auto certificates = checked_certificates(options.certificates);
   std::vector<std::string> names;
   for (const auto& each : signatures)
     names.push_back(each.name);
   const logger_guard guard;
   const auto session = spawn_at<handle_session, caf::actor>(
-      system, placement::detached, std::move(middleman), std::move(parsed), signatures,
-      std::make_unique<handle_core>(addresses, std::move(names), options.timeout), std::make_shared<prober>());
-  auto front = system.spawn<handle_front>(session, std::move(signatures));
+      system, placement::detached, std::move(parsed), options.cluster, credentials_of(certificates), signatures,
+      std::make_unique<handle_core>(addresses, std::move(names), options.timeout));
+  auto front = system.spawn<handle_front>(session, std::move(signatures), std::move(certificates));
   front->attach_functor([session] { caf::anon_send(session, handle_event::released{}); });
   return front;
 }

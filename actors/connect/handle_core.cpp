@@ -25,11 +25,19 @@ bool is_lasting(const host_answer& answer) {
 
 // -- requests --------------------------------------------------------------------------------------------------------
 
+// While requests wait, a step comes every 100 ms. So a long gap is a pause of this process, and no fault of the hosts.
+void handle_core::note_time(instant now) {
+  if (now - std::exchange(now_, now) > std::chrono::seconds{2})
+    resumed_at_ = now;
+}
+
 void handle_core::handle(handle_event::request&& request) {
   handle_entry entry{session_step::command, request.waiter, request.actor, std::move(request.content), now_};
   if (count_waiting() >= most_waiting)
     return finish(entry, entry_fate::skipped,
                   {refusal::busy, std::to_string(most_waiting) + " requests wait at this handle: nothing was done"});
+  if (entry.content.size() > most_request_bytes)
+    return finish(entry, entry_fate::skipped, {refusal::too_large, "a request has at most 32 MiB: nothing was done"});
   arrivals_.push_back({std::move(entry), request.signature});
 }
 
@@ -37,17 +45,31 @@ void handle_core::handle(handle_event::actor_exited&& exit) {
   arrivals_.push_back({{session_step::exit, 0, exit.actor, std::move(exit.reason), now_}, std::nullopt});
 }
 
+// A host of another cluster may run another program, so its tags do not count.
+void handle_core::follow_cluster() {
+  if (hosts_.choose_cluster(count_waiting() > 0, now_)) {
+    is_session_over_ = true;
+    begin_attempt();
+  }
+  std::erase_if(programs_, [this](const auto& each) {
+    const auto& [host, program] = each;
+    if (!hosts_.is_own(host))
+      return false;
+    for (std::size_t i = 0; i < tags_.size(); ++i)
+      if (!program.tags[i].empty())
+        tags_[i] = program.tags[i];
+    has_monitors_ = has_monitors_ || program.has_monitors;
+    return has_status_ = true;
+  });
+}
+
 void handle_core::sort_arrivals() {
-  if (session_ == 0 && !arrivals_.empty() && hosts_.are_all_foreign()) // The hosts may have gone back to release 0.8.
-    has_status_ = false;
   for (; !arrivals_.empty(); arrivals_.pop_front()) {
     auto& entry = arrivals_.front().entry;
     if (has_status_)
       sort(std::move(arrivals_.front()));
-    else if (hosts_.are_all_foreign())
-      finish(entry, entry_fate::skipped, {refusal::not_ready, "nothing was done: " + hosts_.describe()});
-    else if (entry.waiter == 0 || now_ - entry.since >= timeout_)
-      finish(entry, entry_fate::skipped, overdue_outcome(entry));
+    else if (auto how = entry.waiter != 0 ? give_up(entry, entry.since) : outcome{})
+      finish(entry, entry_fate::skipped, *std::move(how));
     else
       return;
   }
@@ -104,7 +126,12 @@ outcome handle_core::outcome_of(const handle_entry& entry, refusal why, std::str
   return {refusal::uncertain, std::string{in_words(refusal::uncertain)} + ". " + hosts_.describe()};
 }
 
-outcome handle_core::overdue_outcome(const handle_entry& entry) const {
+std::optional<outcome> handle_core::give_up(const handle_entry& entry, instant since) const {
+  since = std::max(since, resumed_at_);
+  if (!hosts_.chosen() && hosts_.refuses(since, now_))
+    return outcome_of(entry, refusal::not_ready, "nothing was done. " + hosts_.describe());
+  if (now_ - since < timeout_)
+    return std::nullopt;
   if (hindrance_.refused == refusal::busy)
     return outcome_of(entry, refusal::busy, hindrance_.answer);
   return outcome_of(entry, refusal::no_leader, "no host has served it in time: nothing was done. " + hosts_.describe());
@@ -115,10 +142,11 @@ void handle_core::end_overdue() {
   for (auto* line : {&commands_, &reads_}) {
     for (auto number = line->first_awaited(); number < line->end(); number = line->first_awaited()) {
       auto& entry = line->at(number);
-      if (now_ - std::max(entry.since, line->progress_at) < timeout_)
+      auto how = give_up(entry, std::max(entry.since, line->progress_at));
+      if (!how)
         break;
       has_ended_sent = has_ended_sent || entry.sent_bytes > 0;
-      finish(entry, entry_fate::skipped, overdue_outcome(entry));
+      finish(entry, entry_fate::skipped, *std::move(how));
     }
     line->trim();
   }
@@ -144,17 +172,13 @@ void handle_core::close_if_done() {
 // -- answers ---------------------------------------------------------------------------------------------------------
 
 void handle_core::handle(handle_event::disconnected&& event) {
-  hosts_.note_disconnected(event.host, std::move(event.why));
+  hosts_.note_disconnected(event.host, std::move(event.why), now_);
   if (target_ == event.host)
     begin_attempt();
 }
 
-void handle_core::handle(handle_event::ping_rejected event) {
-  hosts_.note_foreign(event.host, "it is no replicated actor of release 0.9 or later, and feature level 7 is needed");
-}
-
 void handle_core::handle(handle_event::received event) {
-  hosts_.note_received(event.host, now_);
+  hosts_.note_life(event.host, now_);
   const auto message = decode_handle_message(event.bytes);
   if (const auto* status = std::get_if<host_status>(&message))
     receive(event.host, *status);
@@ -169,15 +193,14 @@ void handle_core::receive(std::size_t host, const host_status& status) {
   if (!hosts_.has_replied(host)) {
     if (status.tags.size() != tags_.size())
       return;
-    if (!tags_.empty() && std::ranges::all_of(status.tags, &std::string_view::empty))
-      return hosts_.note_foreign(host, "its replicated actor has none of this handle's requests");
-    for (std::size_t i = 0; i < tags_.size(); ++i)
-      if (!status.tags[i].empty())
-        tags_[i] = status.tags[i];
+    if (!tags_.empty() && std::ranges::all_of(status.tags, &std::string_view::empty)) {
+      out_.closes.push_back(host);
+      return handle(handle_event::disconnected{
+          host, {host_trouble::kind::wrong_host, "its replicated actor has none of this handle's requests"}});
+    }
+    programs_[host] = {{status.tags.begin(), status.tags.end()}, status.has_monitors};
   }
-  hosts_.note_status(host, status.has_leader);
-  has_status_ = true;
-  has_monitors_ = has_monitors_ || status.has_monitors;
+  hosts_.note_status(host, status, now_);
 }
 
 // An answer to any copy ends its request. A refusal describes one copy, so only the present attempt acts on it.
@@ -252,6 +275,7 @@ void handle_core::note_failure(refusal why, std::string_view cause) {
 
 void handle_core::handle(handle_event::flush) {
   using std::chrono::milliseconds;
+  follow_cluster();
   sort_arrivals();
   end_overdue();
   if (has_failed_ && unanswered_ == 0) {
@@ -276,13 +300,17 @@ void handle_core::handle(handle_event::flush) {
 
 instant handle_core::watch_hosts() {
   const auto monitored = has_monitors_ ? session_ : 0;
-  auto [dials, pings, due] = hosts_.step({count_waiting() > 0, monitored != 0, sent_bytes_}, now_);
+  auto [closes, lookups, dials, pings, due] = hosts_.step({count_waiting() > 0, monitored != 0, sent_bytes_}, now_);
+  if (std::ranges::contains(closes, target_))
+    begin_attempt();
+  out_.closes = std::move(closes);
+  out_.lookups = std::move(lookups);
   out_.dials = std::move(dials);
   for (const auto host : pings) {
-    handle_ping ping{monitored};
+    handle_ping ping{hosts_.is_foreign(host) ? 0 : monitored};
     if (!hosts_.has_replied(host))
       ping.signatures.assign(signatures_.begin(), signatures_.end());
-    out_.messages.push_back({host, encode(ping), !hosts_.has_replied(host)});
+    out_.messages.push_back({host, encode(ping)});
   }
   return due;
 }

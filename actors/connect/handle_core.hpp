@@ -26,16 +26,21 @@ struct actor_exited {
   std::uint64_t actor = 0;
   std::string reason;
 };
-/// Each dial ends with one of these two. `disconnected` also ends a connection.
+/// Each lookup ends with the name's numeric addresses, or with the reason why there are none.
+struct looked_up {
+  std::size_t name = 0;
+  std::expected<std::vector<std::string>, std::string> addresses;
+};
+/// Each dial ends with one of these two, unless the core closes it. `disconnected` also ends a connection.
 struct connected {
   std::size_t host = 0;
 };
 struct disconnected {
   std::size_t host = 0;
-  std::string why;
+  host_trouble why;
 };
-/// The host has no handler for a ping.
-struct ping_rejected {
+/// Bytes of the host have arrived, or the backlog for it has shrunk.
+struct alive {
   std::size_t host = 0;
 };
 /// A connection delivers all messages in order, until it ends.
@@ -57,9 +62,10 @@ struct handle_output {
   struct message {
     std::size_t host = 0;
     std::string bytes;
-    bool may_be_rejected = false; ///< See `ping_rejected`.
   };
-  std::vector<std::size_t> dials;
+  std::vector<std::size_t> closes; ///< These come first. A closed connection brings no more events.
+  std::vector<std::size_t> lookups;
+  std::vector<std::pair<std::size_t, std::string>> dials; ///< Each host, and its numeric address.
   std::vector<message> messages;
   /// Each waiter's outcome. A refusal may have its cause in `answer`.
   std::vector<std::pair<std::uint64_t, outcome>> replies;
@@ -78,7 +84,7 @@ public:
 
   template <class Event>
   [[nodiscard]] handle_output step(Event event, instant now) {
-    now_ = now;
+    note_time(now);
     handle(std::move(event));
     return std::exchange(out_, {});
   }
@@ -88,12 +94,19 @@ private:
     handle_entry entry;
     std::optional<std::size_t> signature;
   };
+  /// What a host's first status has shown of its program.
+  struct host_program {
+    std::vector<std::string> tags;
+    bool has_monitors = false;
+  };
 
+  void note_time(instant now);
   void handle(handle_event::request&& request);
   void handle(handle_event::actor_exited&& exit);
-  void handle(handle_event::connected event) { hosts_.note_connected(event.host); }
+  void handle(const handle_event::looked_up& event) { hosts_.note_addresses(event.name, event.addresses, now_); }
+  void handle(handle_event::connected event) { hosts_.note_connected(event.host, now_); }
   void handle(handle_event::disconnected&& event);
-  void handle(handle_event::ping_rejected event);
+  void handle(handle_event::alive event) { hosts_.note_life(event.host, now_); }
   void handle(handle_event::received event);
   void handle(handle_event::released) { is_released_ = true; }
   void handle(handle_event::flush);
@@ -104,6 +117,7 @@ private:
   void receive_session(const host_answer& answer);
   void note_failure(refusal why, std::string_view cause);
 
+  void follow_cluster();
   void sort_arrivals();
   void sort(unsorted next);
   void check_idle_session();
@@ -112,7 +126,8 @@ private:
   void finish(handle_entry& entry, handle_entry::fate end, outcome how);
   /// Returns the outcome of a request that is given up.
   [[nodiscard]] outcome outcome_of(const handle_entry& entry, refusal why, std::string_view cause) const;
-  [[nodiscard]] outcome overdue_outcome(const handle_entry& entry) const;
+  /// Returns the outcome of a request that has waited too long since that time, or that the hosts refuse.
+  [[nodiscard]] std::optional<outcome> give_up(const handle_entry& entry, instant since) const;
   void close_if_done();
 
   [[nodiscard]] instant watch_hosts();
@@ -128,7 +143,8 @@ private:
   std::vector<std::string> signatures_;
   std::vector<std::string> tags_; ///< Of each signature; empty while no host takes it.
   duration timeout_;
-  bool has_status_ = false; ///< Some host has taken this handle.
+  std::map<std::size_t, host_program> programs_; ///< Of the hosts that are not known to be in the handle's cluster.
+  bool has_status_ = false;                      ///< A host of that cluster has taken this handle.
   bool has_monitors_ = false;
 
   std::deque<unsorted> arrivals_; ///< Only a host's status tells commands from reads.
@@ -157,6 +173,7 @@ private:
   std::optional<instant> ends_at_;
   instant timer_due_ = instant::max();
   instant now_{};
+  instant resumed_at_{}; ///< When the last pause of this process has ended.
   handle_output out_;
 };
 

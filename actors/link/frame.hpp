@@ -40,6 +40,9 @@ enum class link_frame : std::uint16_t {
   promise = 6, ///< The dialing end has promised this feature level (u32) since its hello.
   announcement = 7, ///< Where the dialing end serves clients; see announcement.hpp.
   health = 8,       ///< The dialing end's health report; see traffic.hpp.
+  client_hello = 9,    ///< First from a remote client; see actors/connect/client_channel.hpp.
+  client_piece = 10,   ///< A part of a long message between a remote client and its host.
+  client_message = 11, ///< Such a message, or its last part.
 };
 
 /// Bytes on the wire, header included.

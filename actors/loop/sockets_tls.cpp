@@ -1,6 +1,7 @@
 // TLS in front of a socket. Its owner reads and writes plain bytes, and counts in them.
 #include "actors/loop/sockets.hpp"
 
+#include <poll.h>
 #include <sys/socket.h>
 
 #include <chrono>
@@ -12,6 +13,17 @@ namespace {
 
 /// What one turn spends on handshakes, beyond one of a node and one of a client.
 constexpr auto handshake_time = std::chrono::milliseconds{1};
+
+/// Returns whether `bytes` are a ClientHello whose sender has given up. Answering those could take all the time of a
+/// node that is behind, so that no waiting caller is ever served.
+bool is_abandoned(const stream& from, std::string_view bytes) {
+  const auto& session = *from.tls_session();
+  if (session.state() != tls::session::phase::undecided || session.rule().is_dialing
+      || !tls::begins_as_tls(bytes, true))
+    return false;
+  pollfd closed{from.descriptor(), POLLRDHUP, 0};
+  return ::poll(&closed, 1, 0) > 0;
+}
 
 } // namespace
 
@@ -70,7 +82,7 @@ void sockets::run_handshakes() {
       if (const auto found = streams_.find(next.stream_id); found != streams_.end()) {
         found->second->is_queued_ = false;
         watch(*found->second);
-        decrypt(*found->second, next.bytes);
+        is_abandoned(*found->second, next.bytes) ? end(*found->second) : decrypt(*found->second, next.bytes);
       }
     }
   } while (has_handshakes() && std::chrono::steady_clock::now() < until);

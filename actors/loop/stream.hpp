@@ -55,6 +55,11 @@ public:
     return tls_ && !tls_->trouble().empty() ? "TLS: " + tls_->trouble() : "";
   }
 
+  /// Returns whether bytes of its handshake wait for their turn.
+  [[nodiscard]] bool is_queued() const { return is_queued_; }
+  /// Counts the bytes that have arrived. With TLS, the owner receives them only once their record is whole.
+  [[nodiscard]] std::uint64_t received_bytes() const { return received_bytes_; }
+
   /// What is to be sent is appended here; then `flush`.
   [[nodiscard]] std::vector<char>& output() { return tls_ ? plain_output_ : output_; }
   /// Sends the output by the end of the loop's turn, together with whatever is said until then.
@@ -99,10 +104,11 @@ private:
   std::size_t encrypted_ = 0;      ///< With TLS: the plain bytes that `output_` stands for.
   std::vector<char> output_;       ///< As it goes over the network.
   std::size_t sent_ = 0;           ///< Of the output.
-  std::uint32_t watched_ = 0;      ///< The events that epoll watches.
-  bool is_stranger_ = false;       ///< It counts in `sockets::stranger_count`.
-  bool is_listening_ = false;      ///< It has no other end: it brings connections.
-  bool brings_much_ = false;       ///< Its last read filled all the room it was given.
+  std::uint64_t received_bytes_ = 0;
+  std::uint32_t watched_ = 0; ///< The events that epoll watches.
+  bool is_stranger_ = false;  ///< It counts in `sockets::stranger_count`.
+  bool is_listening_ = false; ///< It has no other end: it brings connections.
+  bool brings_much_ = false;  ///< Its last read filled all the room it was given.
   bool has_priority_ = false;
   bool wants_input_ = true;
   bool reads_little_ = false;

@@ -402,6 +402,7 @@ void peer_core::handle(applied report) {
   raft_.set_applied(report.up_to, has_feature(level, feature::time_set_back) ? report.time_offset : std::nullopt);
   if (report.clock_offset)
     raft_.set_clock_offset(*report.clock_offset);
+  id_floor_ = std::max(id_floor_, report.id_floor);
   agenda_.handle(report);
   feed_.handle(report);
   snapshots_.handle(report);
@@ -522,19 +523,29 @@ std::string_view peer_core::role_name() const {
 
 peer_core::news_key peer_core::key_of_news(instant now) const {
   const auto term = state_.leader != nobody ? state_.term() : term_number{};
-  return {state_.leader,      term, role_name(), members_reported_, levels(), lacks_room(now), evaluation_count_,
-          state_.room.fault()};
+  return {state_.leader,
+          term,
+          role_name(),
+          members_reported_,
+          levels(),
+          lacks_room(now),
+          evaluation_count_,
+          state_.room.fault(),
+          state_.history.committed().cluster_id,
+          id_floor_};
 }
 
 peer_news peer_core::news(instant now) const {
-  const auto [leader, term, role, reported, own_levels, is_full, evaluations, fault] = key_of_news(now);
+  const auto [leader, term, role, reported, own_levels, is_full, evaluations, fault, cluster_id, id_floor] =
+      key_of_news(now);
   const auto& members = state_.history.committed();
   return {{leader, term, std::string{role}, raft_.is_leader(), members.listed()},
           members,
           own_levels,
           is_full,
           evaluation_,
-          fault};
+          fault,
+          id_floor};
 }
 
 bool peer_core::lacks_room(instant now) const {

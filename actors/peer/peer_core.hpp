@@ -101,8 +101,8 @@ public:
   [[nodiscard]] bool is_stopped() const { return raft_.is_stopped(); }
 
   [[nodiscard]] peer_news news(instant now) const;
-  using news_key =
-      std::tuple<peer_id, term_number, std::string_view, std::uint64_t, level_state, bool, std::uint64_t, disk_fault>;
+  using news_key = std::tuple<peer_id, term_number, std::string_view, std::uint64_t, level_state, bool, std::uint64_t,
+                              disk_fault, std::uint64_t, std::uint64_t>;
   /// Returns a value that changes when `news` does, and is cheap enough for each step.
   [[nodiscard]] news_key key_of_news(instant now) const;
 
@@ -228,6 +228,7 @@ private:
 
   evaluation_report evaluation_;       ///< The newest report of this group.
   std::uint64_t evaluation_count_ = 0; ///< Counts those reports.
+  std::uint64_t id_floor_ = 0;         ///< See `peer_news::id_floor`.
 
   level_agreement levels_;
   session_start session_start_;

@@ -2,6 +2,7 @@
 /// Gathers a port's answers, so that each handle from `connect` gets one message in a turn.
 #pragma once
 
+#include "actors/port/port.hpp"
 #include "messages/handle_protocol.hpp"
 #include "troupe/replicated.hpp"
 
@@ -17,7 +18,7 @@ public:
   /// `typed` is null in the simulator, whose clients decode errors themselves.
   explicit handle_answers(const typed_parts::typed_interface* typed) : typed_{typed} {}
 
-  void add(const caf::strong_actor_ptr& handle, const request_copy& to, outcome how) {
+  void add(const std::shared_ptr<const client_address>& handle, const request_copy& to, outcome how) {
     using typed_parts::reply_kind;
     const bool is_error = how.answer.starts_with(static_cast<char>(reply_kind::error))
         || how.answer.starts_with(static_cast<char>(reply_kind::unknown_read));
@@ -26,8 +27,8 @@ public:
           + seam::pack_error(typed_parts::load_error(how.answer, typed_->error_enums()));
     const auto [place, is_new] = places_.try_emplace(handle.get(), messages_.size());
     if (is_new)
-      messages_.emplace_back(handle, std::string{});
-    add_answer(messages_[place->second].second, {to, how.refused, how.answer});
+      messages_.push_back({handle, {}});
+    add_answer(messages_[place->second].bytes, {to, how.refused, how.answer});
     bytes_ += how.answer.size();
   }
 
@@ -35,7 +36,7 @@ public:
   [[nodiscard]] bool is_full() const { return bytes_ >= answer_list::full_bytes; }
 
   /// Returns each handle's message.
-  [[nodiscard]] std::vector<std::pair<caf::strong_actor_ptr, std::string>> take() {
+  [[nodiscard]] std::vector<client_message> take() {
     for (const auto& [handle, bytes] : messages_)
       places_.erase(handle.get());
     bytes_ = 0;
@@ -44,8 +45,8 @@ public:
 
 private:
   const typed_parts::typed_interface* typed_;
-  std::vector<std::pair<caf::strong_actor_ptr, std::string>> messages_;
-  std::unordered_map<const caf::actor_control_block*, std::size_t> places_;
+  std::vector<client_message> messages_;
+  std::unordered_map<const client_address*, std::size_t> places_;
   std::size_t bytes_ = 0;
 };
 

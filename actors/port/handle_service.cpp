@@ -4,17 +4,19 @@
 
 namespace troupe {
 
-void handle_service::note_news(bool has_leader, const level_state& levels) {
-  if (has_leader != has_leader_ || levels != levels_)
+void handle_service::note_news(const peer_news& news) {
+  const bool has_leader = news.leadership.leader != nobody;
+  if (has_leader != has_leader_ || news.levels != levels_)
     obstacle_.clear();
   has_leader_ = has_leader;
-  levels_ = levels;
+  cluster_ = {news.members.cluster_id, news.id_floor};
+  levels_ = news.levels;
 }
 
 std::string handle_service::step(const handle_ping& ping) {
   if (ping.session != 0 && has_feature(level_in(levels_.own.promised), feature::client_handles))
     signs_.sessions.push_back(ping.session);
-  host_status status{has_leader_, has_monitors_};
+  host_status status{has_leader_, has_monitors_, cluster_};
   for (const auto each : ping.signatures) {
     const auto found = tags_.find(each);
     status.tags.push_back(found != tags_.end() ? found->second : std::string_view{});

@@ -5,6 +5,7 @@
 #include "messages/effects.hpp"
 #include "messages/feature_level.hpp"
 #include "messages/handle_protocol.hpp"
+#include "messages/program.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <map>
@@ -21,7 +22,7 @@ public:
   /// See `typed_interface::tags_by_signature`.
   handle_service(tag_map tags, bool has_monitors) : tags_{std::move(tags)}, has_monitors_{has_monitors} {}
 
-  void note_news(bool has_leader, const level_state& levels);
+  void note_news(const peer_news& news);
   /// Returns the status for that handle.
   [[nodiscard]] std::string step(const handle_ping& ping);
   /// Returns why a request must stay out of the log, if it must. The checks of any other request are to follow.
@@ -37,6 +38,7 @@ private:
   tag_map tags_;
   bool has_monitors_;
   bool has_leader_ = false;
+  cluster_mark cluster_;
   level_state levels_;
   std::string obstacle_; ///< Why the level is not in force. Empty while it may only lag.
   bool wants_level_ = false;

@@ -49,6 +49,12 @@ peer_rule from_node(const std::string& cluster) {
   return rule;
 }
 
+peer_rule to_any_node(const std::string& cluster) {
+  auto rule = from_node(cluster);
+  rule.is_dialing = true;
+  return rule;
+}
+
 peer_rule from_client(const std::string& cluster, bool needs_certificate) {
   peer_rule rule{.needs_certificate = needs_certificate};
   rule.objection = [prefix = uri_prefix(cluster, "client")](const uri_list& uris) {

@@ -36,6 +36,8 @@ struct peer_rule {
 [[nodiscard]] peer_rule to_node(const std::string& cluster, peer_id id);
 /// Any node of the cluster may dial. The acceptor then compares the id in the hello with the certificate.
 [[nodiscard]] peer_rule from_node(const std::string& cluster);
+/// A remote client dials any node of the cluster, at whatever address.
+[[nodiscard]] peer_rule to_any_node(const std::string& cluster);
 /// A Redis client comes. Its certificate need not have a URI, but it is neither a node's nor another cluster's.
 [[nodiscard]] peer_rule from_client(const std::string& cluster, bool needs_certificate);
 /// A tool dials a server.

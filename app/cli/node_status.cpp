@@ -54,9 +54,15 @@ std::optional<node_status> read_status(const std::string& json) try {
   if (const auto& waits_for = read.at("waits_for"); !waits_for.is_null())
     status.waits_for = waits_for.get<std::string>();
   if (const auto found = read.find("tls"); found != read.end()) {
-    status.tls = "nodes " + found->at("nodes").get<std::string>() + ", clients " + found->at("clients").get<std::string>()
-        + ", valid until " + tls::date_of(found->at("expires_at").get<std::int64_t>());
+    status.tls = "nodes " + found->at("nodes").get<std::string>() + ", clients "
+        + found->at("clients").get<std::string>() + ", valid until "
+        + tls::date_of(found->at("expires_at").get<std::int64_t>());
     status.tls_warning = found->at("warning").is_null() ? "" : found->at("warning").get<std::string>();
+  }
+  if (const auto found = read.find("remote_clients"); found != read.end()) {
+    const auto last = found->at("last_refusal").get<std::string>();
+    status.clients = found->at("connected").dump() + " connected, " + found->at("refused").dump() + " refused"
+        + (last.empty() ? "" : "; the last at " + without_controls(last));
   }
   for (const auto& each : read.value("members", nlohmann::json::array()))
     status.members += (status.members.empty() ? "" : ", ") + each.at("id").dump()
@@ -73,7 +79,8 @@ std::optional<node_status> read_status(const std::string& json) try {
   status.program = program_in_words(read);
   status.time_ahead_ms = read.at("time_ahead_ms").get<std::int64_t>();
   for (const auto& each : read.at("clocks_off"))
-    status.clocks_off.emplace_back(peer_id{each.at("id").get<std::uint64_t>()}, each.at("ahead_ms").get<std::int64_t>());
+    status.clocks_off.emplace_back(peer_id{each.at("id").get<std::uint64_t>()},
+                                   each.at("ahead_ms").get<std::int64_t>());
   status.json = json;
   return status;
 } catch (const nlohmann::json::exception&) {
@@ -115,6 +122,8 @@ std::string status_table_text(const node_status& status) {
     out << "program   " << status.program << '\n';
   if (status.age_ms)
     out << "age       " << *status.age_ms << " ms\n";
+  if (!status.clients.empty())
+    out << "clients   " << status.clients << '\n';
   if (!status.tls.empty())
     out << "tls       " << status.tls << '\n';
   if (!status.tls_warning.empty())
@@ -140,7 +149,8 @@ std::string status_table_text(const node_status& status) {
     // Of one that has not answered this leader yet nothing is known.
     const bool is_known = each.connected || each.match > log_index{};
     out << std::setw(10) << each.id.value() << std::setw(14) << (is_known ? std::to_string(each.match.value()) : "?")
-        << std::setw(14) << (is_known ? std::to_string(each.lag) : "?") << std::setw(11) << (each.connected ? "yes" : "no") << (each.can_vote ? "yes" : "no") << '\n';
+        << std::setw(14) << (is_known ? std::to_string(each.lag) : "?") << std::setw(11)
+        << (each.connected ? "yes" : "no") << (each.can_vote ? "yes" : "no") << '\n';
   }
   return out.str();
 }

@@ -39,17 +39,18 @@ struct node_status {
   std::string waits_for;                  ///< Why its cluster is not founded yet; empty once it is.
   std::string tls;                        ///< Its modes and when its certificate expires; empty without TLS.
   std::string tls_warning;                ///< Empty unless that is soon.
+  std::string clients;                    ///< Its remote clients, in words. Empty if it serves none.
   std::string members;                    ///< Their ids, with the roles of those that are no voters.
   feature_level level = 1;                ///< In force.
   feature_level promised_level = 1;
   feature_level supported_level = 1;
   bool is_embedded = false; ///< The node runs in a program that uses the library.
   std::string program = {}; ///< The version of an embedding program, in words. Empty if it knows only one.
-  peer_id not_upgraded; ///< A member that is not known to support that level; `nobody` if all do.
+  peer_id not_upgraded;     ///< A member that is not known to support that level; `nobody` if all do.
   std::int64_t time_ahead_ms = 0;
   std::vector<std::pair<peer_id, std::int64_t>> clocks_off; ///< How many milliseconds each is ahead.
   std::optional<std::uint64_t> age_ms;
-  std::string json;                       ///< As the node said it.
+  std::string json; ///< As the node said it.
 };
 
 /// Reads the JSON of a node. Nothing if it is not what a node says.

@@ -98,6 +98,12 @@ metric_value count_at_host(from s) {
   return s.peer.groups ? metric_value{((*s.peer.groups).*field).count} : metric_value{};
 }
 
+/// Returns nothing unless the node serves remote clients.
+template <std::uint64_t client_counts::*field>
+metric_value of_clients(from s) {
+  return s.peer.clients ? metric_value{(*s.peer.clients).*field} : metric_value{};
+}
+
 metric_value commit_times_by_replica(from s) {
   labelled_histograms all{"group"};
   if (s.shards)
@@ -230,6 +236,10 @@ constexpr metric_spec<node_status> node_metric_specs[] = {
      count_at_host<&group_counts::degraded>},
     {"host_leader_changes_total", "", "Times that one of its groups learned of a new leader.",
      of_host<&group_counts::leader_changes>},
+
+    {"remote_clients", "", "With `config.clients`: the handles of `troupe::connect` that are connected.",
+     of_clients<&client_counts::connected>},
+    {"remote_clients_refused_total", "", "Connections that were refused there.", of_clients<&client_counts::refused>},
 };
 
 #undef READ

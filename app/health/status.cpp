@@ -268,6 +268,9 @@ std::string status_json(const node_status& status) {
     json["shards"] = shards_json(*status.shards);
   if (peer.groups)
     json["hosted_groups"] = groups_json(*peer.groups);
+  if (const auto& clients = peer.clients)
+    json["remote_clients"] = {
+        {"connected", clients->connected}, {"refused", clients->refused}, {"last_refusal", clients->last_refusal}};
   if (status.reader == audience::embedder)
     json["embedded"] = true;
   return json.dump(-1, ' ', false, nlohmann::ordered_json::error_handler_t::replace); // A path may be any bytes.

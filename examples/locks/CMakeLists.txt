@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 4.4)
 project(locks LANGUAGES CXX)
-find_package(troupe 0.9 REQUIRED)
+find_package(troupe 0.10 REQUIRED)
 add_compile_options(-Wno-deprecated-declarations) # CAF 1.1 deprecates calls that 0.17 has no successor of.
 add_executable(lock_server lock_server.cpp)
 target_link_libraries(lock_server PRIVATE troupe::http)

@@ -12,8 +12,9 @@ int main(int argc, char** argv) try {
   std::vector<std::string> addresses;
   for (int i = 2; i < argc; i += 2)
     addresses.push_back(std::string{argv[i]} + ':' + argv[i + 1]);
-  troupe::node_system<caf::id_block::locks, caf::io::middleman> system;
-  const auto locks = troupe::connect<lock_actor>(system, addresses);
+  const auto files = certificates_of("front");
+  troupe::node_system<caf::id_block::locks> system;
+  const auto locks = troupe::connect<lock_actor>(system, addresses, {.cluster = "locks", .certificates = files});
   const caf::scoped_actor self{system}; // The service monitors it, so it lives as long as its locks.
   const auto call = [&](const auto& request, const auto& then) {
     self->request(locks, caf::infinite, request).receive(then, [&](const caf::error& error) {

@@ -39,26 +39,19 @@ std::string variable(const char* name) {
   return value != nullptr ? value : "";
 }
 
-void publish(const auto& actor, const char* host, const char* port) {
-  auto& system = actor.home_system();
-  if (const auto bound = system.middleman().publish(actor, static_cast<std::uint16_t>(std::stoul(port)), host, true);
-      !bound)
-    throw std::runtime_error{troupe::compat::render(system, bound.error())};
-}
-
 troupe::peer_id parse_id(const std::string& word) {
   if (word.empty() || word.size() > 18 || word.find_first_not_of("0123456789") != std::string::npos)
     throw std::runtime_error{'"' + word + "\" is no node's id"};
   return troupe::peer_id{std::stoull(word)};
 }
 
-/// Sets TLS and the HTTP port, and admits the operators there.
+/// Sets TLS and the HTTP port, and admits the clients and the operators.
 void secure(troupe::node_config& config) {
   troupe::http_access access{.admin_secret = variable("LOCKS_ADMIN_SECRET")};
-  if (const auto folder = variable("LOCKS_CERTS"); !folder.empty()) {
-    const auto own = folder + "/node-" + std::to_string(config.id.value());
+  config.certificates = certificates_of("node-" + std::to_string(config.id.value()));
+  if (!config.certificates.certificate.empty()) {
     config.tls = troupe::tls_mode::require;
-    config.certificates = {own + ".crt", own + ".key", folder + "/ca.crt", folder + "/ca.crl"};
+    config.clients.certificates = {"front"};
     access.admin_certificates = {"ops"};
   }
   if (const auto address = variable("LOCKS_HTTP"); !address.empty())
@@ -102,6 +95,7 @@ int main(int argc, char** argv) try {
   for (int i = 5; i < argc; ++i)
     config.peers[troupe::peer_id(i - 4)] = argv[i];
   config.cluster = "locks";
+  config.clients.listen = std::string{argv[3]} + ':' + argv[4];
   config.segment_bytes = std::size_t{1} << 20;
   config.options.snapshots.log_entries = 500; // The state is small, so snapshots and hashes are cheap.
   config.options.state_hash_entries = 100;
@@ -119,12 +113,8 @@ int main(int argc, char** argv) try {
   ::sigaddset(&hangup, SIGHUP);
   ::pthread_sigmask(SIG_BLOCK, &hangup, nullptr);
 
-  lock_settings settings;
-  troupe::compat::add_types<caf::id_block::locks_2>(settings);
-  caf::actor_system system{settings};
+  troupe::node_system<caf::id_block::locks, caf::id_block::locks_2> system;
   troupe::replicated<locks> replica{system, config};
-  const lock_actor service = replica.actor();
-  publish(service, argv[3], argv[4]);
   replica.deliver_effects(system.spawn(print_effects));
   replica.watch_leadership([](const troupe::leadership_change& now) {
     if (now.leader != troupe::nobody)

@@ -1,10 +1,11 @@
 // What the lock service and its clients share.
 #pragma once
 
-#include <caf/io/middleman.hpp>
 #include <troupe/compat.hpp>
+#include <troupe/tls.hpp>
 
 #include <cstdint>
+#include <cstdlib>
 #include <string>
 #include <string_view>
 
@@ -58,11 +59,11 @@ using lock_actor = caf::typed_actor<troupe::replies_to<acquire>::with<std::uint6
 /// The category of the error "another owner holds it". Its context is that owner.
 inline constexpr std::string_view lock_is_held = "held";
 
-struct lock_settings : caf::actor_system_config {
-  lock_settings() {
-    troupe::compat::add_types<caf::id_block::locks>(*this);
-    troupe::compat::load<caf::io::middleman>(*this);
-    troupe::compat::set_policy(*this, "sharing");
-    troupe::compat::set(*this, "scheduler.max-throughput", 200);
-  }
-};
+/// Returns the files that `troupe cert` has made for `name` in the folder `LOCKS_CERTS`. Without that, there are none.
+inline troupe::tls_files certificates_of(const std::string& name) {
+  const auto* value = std::getenv("LOCKS_CERTS");
+  const std::string folder = value != nullptr ? value : "";
+  if (folder.empty())
+    return {};
+  return {folder + '/' + name + ".crt", folder + '/' + name + ".key", folder + "/ca.crt", folder + "/ca.crl"};
+}

@@ -153,6 +153,13 @@ struct group_counts {
   group_id newest = {};             ///< The highest id that this host knows.
 };
 
+/// The remote clients of one host. See `node_config::clients`.
+struct client_counts {
+  std::uint64_t connected = 0;   ///< Handles that the host has admitted, and that are still connected.
+  std::uint64_t refused = 0;     ///< Connections that it has refused since its start.
+  std::string last_refusal = {}; ///< The address and the reason of the last one.
+};
+
 /// What a peer knows of itself, at one instant.
 struct peer_state {
   peer_id id;
@@ -257,6 +264,8 @@ struct peer_state {
   std::string why_refused = {};
   /// Only at a `group_host`. The other members then describe its peer of the catalog.
   std::optional<group_counts> groups = {};
+  /// Only at a host that serves remote clients.
+  std::optional<client_counts> clients = {};
 };
 
 /// Who leads, as one node knows it. A node that is cut off learns late that it leads no more. So this is no lock.

@@ -65,6 +65,19 @@ enum class applier_mode {
   thread,
 };
 
+/// Where a replicated actor's host serves the handles of `troupe::connect`, and which ones it admits.
+/// `node_config::tls`, `certificates` and `insecure` apply as they do to the links between nodes.
+struct client_access {
+  /// `HOST:PORT` or `[V6]:PORT`. If it is empty, the host serves no remote client.
+  /// Beyond loopback it needs `tls_mode::require`, or `node_config::insecure`.
+  std::string listen = {};
+  /// The NAME of each admitted certificate, as in `troupe://CLUSTER/client/NAME`. Each may run every request.
+  /// With `tls_mode::require` nobody else is admitted, not even on loopback. With `allow`, plain clients are, too.
+  std::vector<std::string> certificates = {};
+  /// Further handles are refused. So are those that would take the process's last file descriptors.
+  std::size_t max_connections = 10'000;
+};
+
 class group_host;
 class node_observer;
 struct node_config;
@@ -115,6 +128,8 @@ struct node_config {
   observer_maker http = {};
   /// Which replica answers this node's reads. By default the leader's. A `sharded_node` takes only the default.
   read_policy reads = {};
+  /// Serves remote clients. Only a `replicated` actor takes it, and none on a `group_host`.
+  client_access clients = {};
 
   /// Returns the settings of member `id`. The first of `addresses` is that of member 1, and so on.
   /// Every member gets the same list. The start of the node checks all three arguments.
@@ -226,9 +241,11 @@ public:
 
   /// Where peers are accepted, with the port that was bound.
   [[nodiscard]] std::string listening_at() const;
+  /// The same for `node_config::clients`. Empty if the node serves none.
+  [[nodiscard]] std::string serving_clients_at() const;
 
-  /// Reads `node_config::certificates` again, for new links. Closes links whose certificate is now revoked or whose CA
-  /// is gone. If it throws `tls_error`, nothing changes. Does nothing if TLS is off.
+  /// Reads `node_config::certificates` again, for new connections. Closes the links and clients whose certificate is
+  /// now revoked or whose CA is gone. If it throws `tls_error`, nothing changes. Does nothing if TLS is off.
   void reload_certificates();
 
   /// Stops taking part and closes everything; idempotent. Operations that have no outcome by then get `stopped` or

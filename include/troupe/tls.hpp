@@ -1,5 +1,6 @@
 /// \file
-/// Mutual TLS 1.3 between nodes. `troupe cert` makes the files; docs/operate/secure.md shows their use and renewal.
+/// Mutual TLS between nodes, and with remote clients.
+/// `troupe cert` makes the files; docs/operate/secure.md shows their use and renewal.
 #pragma once
 
 #include <stdexcept>
@@ -17,6 +18,7 @@ enum class tls_mode {
 /// Paths of PEM files.
 struct tls_files {
   /// This end's certificate, then any intermediate ones. A node's has the URI `troupe://CLUSTER/node/ID` as a name.
+  /// A client's has `troupe://CLUSTER/client/NAME`.
   std::string certificate = {};
   /// Its private key, without a passphrase. A file that others can read is refused.
   std::string key = {};

@@ -16,6 +16,16 @@ std::vector<std::string> names_of_hosts(const std::vector<peer_id>& hosts) {
   return names;
 }
 
+/// Scripted peers skip the founding, so their cluster has no id. A handle would wait for one.
+std::string with_cluster_id(const std::string& bytes) {
+  auto message = decode_handle_message(bytes);
+  auto* status = std::get_if<host_status>(&message);
+  if (status == nullptr)
+    return bytes;
+  status->cluster.id = 1;
+  return encode(*status);
+}
+
 } // namespace
 
 template <class Event>
@@ -54,49 +64,67 @@ void scripted_handle::cut(peer_id host, bool is_cut) {
 }
 
 void scripted_handle::execute(handle_output out) {
+  for (const auto host : out.closes) {
+    ++connections_[host].closes;
+    if (const auto address = std::exchange(connections_[host].address, nullptr))
+      caf::anon_send_exit(address->outlet, caf::exit_reason::user_shutdown);
+  }
   for (auto& each : out.messages) {
-    auto& over = connections_[each.host];
-    travel(over, [relay = over.relay, port = over.port, bytes = std::move(each.bytes)] {
-      seam::send_as(relay, port, caf::make_message(handle_protocol, bytes));
+    const auto& over = connections_[each.host];
+    travel(each.host, [port = over.port, message = client_message{over.address, std::move(each.bytes)}] {
+      caf::anon_send(port, client_messages{{message}});
     });
   }
   for (const auto& [waiter, how] : out.replies)
     clients_.end_call(nobody, *calls_.extract(waiter).mapped(), how);
   is_running_ = !out.has_ended;
-  for (const auto host : out.dials) {
-    connections_[host].host = host;
-    travel(connections_[host], [this, host] { dial(host); });
-  }
+  for (const auto& [host, address] : out.dials)
+    travel_while_open(host, [this, host] { dial(host); });
   if (out.timer)
     runtime_.at(*out.timer, [this, due = *out.timer] { step(handle_event::timer{due}); });
+  for (const auto name : out.lookups) // Each name has one address, so it has the number of its host.
+    step(handle_event::looked_up{name, names_of_hosts({hosts_[name]})});
 }
 
 void scripted_handle::dial(std::size_t host) {
   auto& own = connections_[host];
   own.port = find_port_(hosts_[host]);
   if (!own.port)
-    return step(handle_event::disconnected{host, "it is down"});
-  const auto relay = [this, &own, host](caf::event_based_actor* self) -> caf::behavior {
-    self->monitor(own.port);
-    self->set_down_handler([this, self, &own, host](const caf::down_msg&) {
-      travel(own, [this, host] { step(handle_event::disconnected{host, "its connection has ended"}); });
+    return step(handle_event::disconnected{host, {.words = "it is down"}});
+  const auto relay = [this, host, port = own.port](client_outlet::pointer self) -> client_outlet::behavior_type {
+    self->monitor(port);
+    self->set_down_handler([this, self, host](const caf::down_msg&) {
+      travel_while_open(host, [this, host] {
+        step(handle_event::disconnected{host, {.words = "its connection has ended"}});
+      });
       self->quit();
     });
-    return {[this, &own, host](std::uint64_t, const std::string& bytes) {
-      travel(own, [this, host, bytes] { step(handle_event::received{host, bytes}); });
+    return {[this, host](const client_message& m) {
+      if (m.client == connections_[host].address)
+        travel_while_open(host, [this, host, bytes = with_cluster_id(m.bytes)] {
+          step(handle_event::received{host, bytes});
+        });
     }};
   };
-  runtime_.spawn_for(nobody, [&] { own.relay = runtime_.system().spawn(relay); });
-  runtime_.adopt(caf::actor_cast<caf::strong_actor_ptr>(own.relay));
+  runtime_.spawn_for(nobody, [&] { own.address = std::make_shared<client_address>(runtime_.system().spawn(relay)); });
+  runtime_.adopt(caf::actor_cast<caf::strong_actor_ptr>(own.address->outlet));
   step(handle_event::connected{host});
 }
 
+void scripted_handle::travel_while_open(std::size_t host, std::function<void()> arrive) {
+  travel(host, [this, host, closes = connections_[host].closes, arrive = std::move(arrive)] {
+    if (connections_[host].closes == closes)
+      arrive();
+  });
+}
+
 // TCP sends a lost packet again, and keeps the order.
-void scripted_handle::travel(connection& over, std::function<void()> arrive) {
+void scripted_handle::travel(std::size_t host, std::function<void()> arrive) {
+  auto& over = connections_[host];
   const auto delay = clients_.draw_delay().value_or(std::chrono::milliseconds{200});
   over.last_arrival = std::max(over.last_arrival, runtime_.now() + delay);
-  runtime_.at(over.last_arrival, [this, host = hosts_[over.host], arrive = std::move(arrive)] {
-    const auto waiting = held_.find(host);
+  runtime_.at(over.last_arrival, [this, id = hosts_[host], arrive = std::move(arrive)] {
+    const auto waiting = held_.find(id);
     waiting != held_.end() ? waiting->second.push_back(arrive) : arrive();
   });
 }

@@ -33,9 +33,9 @@ public:
 
 private:
   struct connection {
-    std::size_t host = 0;
     node_port_actor port;
-    caf::actor relay = {}; ///< The client, as the port sees it.
+    std::shared_ptr<const client_address> address = {}; ///< The client, as the port sees it.
+    std::uint64_t closes = 0;                           ///< Nothing reaches the client over an earlier connection.
     instant last_arrival = {};
   };
 
@@ -43,7 +43,9 @@ private:
   void step(Event event);
   void execute(handle_output out);
   void dial(std::size_t host);
-  void travel(connection& over, std::function<void()> arrive);
+  void travel(std::size_t host, std::function<void()> arrive);
+  /// The same for what ends with the present connection.
+  void travel_while_open(std::size_t host, std::function<void()> arrive);
 
   stage_runtime& runtime_;
   scripted_clients& clients_;

@@ -122,13 +122,23 @@ struct raft_peers : three_processes {
 };
 
 struct lock_cluster : three_processes {
+  std::string certificates; ///< Their folder; empty without TLS.
+
+  void make_certificates() {
+    certificates = root + "/certs";
+    const auto make = "for words in 'init --cluster locks' 'client --name front' 'node --hosts any --id '{1,2,3}; "
+                      "do \"$0\" cert $words --dir \"$1\" >&2 || exit; done; echo made";
+    REQUIRE(example_process{{"bash", "-c", make, programs + "troupe", certificates}}.read_line(testing::longest_wait)
+            == "made");
+  }
+
   void start_server(std::size_t i) {
-    start(i, {programs + "lock_server"}, {client_host, std::to_string(client_ports[i])});
+    start(i, {"LOCKS_CERTS=" + certificates, programs + "lock_server"}, {client_host, std::to_string(client_ports[i])});
   }
 
   /// Its first server is `first`.
   [[nodiscard]] example_process client(const std::string& owner, std::size_t first) const {
-    std::vector<std::string> command{programs + "lock_client", owner};
+    std::vector<std::string> command{"LOCKS_CERTS=" + certificates, programs + "lock_client", owner};
     for (std::size_t i = 0; i < 3; ++i)
       command.insert(command.end(), {client_host, std::to_string(client_ports[(first + i) % 3])});
     return example_process{command};
@@ -357,6 +367,7 @@ TEST_CASE_FIXTURE(lock_cluster, "A client on another host keeps its lock while t
     return static_cast<void>(std::printf("skipped: this test needs network namespaces: %s\n", why->c_str()));
   const testing::host_network network{2};
   client_host = testing::host_network::address_of(1);
+  make_certificates();
   const testing::inside at_servers{network.at(1)};
   for (std::size_t i = 0; i < 3; ++i)
     start_server(i);

@@ -9,7 +9,10 @@ list(FILTER server EXCLUDE REGEX "^${PROJECT_SOURCE_DIR}/app/(cli/|workloads/|ht
 file(GLOB_RECURSE shards CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/shards/*.cpp)
 list(FILTER shards EXCLUDE REGEX "(shard_actor|replica_keeper).cpp$")
 file(GLOB tls CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/tls/*.cpp ${PROJECT_SOURCE_DIR}/actors/support/*.cpp)
-add_library(troupe_looked_at STATIC ${looked_at} ${server} ${shards} ${tls} ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
+file(GLOB connect CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/actors/connect/*.cpp)
+list(FILTER connect EXCLUDE REGEX "/(connect|client_listener).cpp$")
+add_library(troupe_looked_at STATIC ${looked_at} ${server} ${shards} ${tls} ${connect}
+            ${PROJECT_SOURCE_DIR}/actors/link/frame.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/hello.cpp ${PROJECT_SOURCE_DIR}/actors/port/request_batcher.cpp
             ${PROJECT_SOURCE_DIR}/actors/members/change.cpp
             ${PROJECT_SOURCE_DIR}/actors/link/endpoint.cpp
@@ -40,6 +43,7 @@ endfunction()
 set(words -dict=${CMAKE_CURRENT_SOURCE_DIR}/resp.dict)
 troupe_fuzz(frame -max_len=4096)
 troupe_fuzz(hello -max_len=2048)
+troupe_fuzz(client -max_len=2048)
 troupe_fuzz(codec -max_len=2048)
 troupe_fuzz(resp_parser -max_len=2048 ${words})
 troupe_fuzz(conversation -max_len=1024 ${words})

@@ -1,4 +1,5 @@
 // Writes a first corpus with the program's own encoders: fuzz_seeds DIR makes DIR/TARGET/*.
+#include "actors/connect/client_channel.hpp"
 #include "actors/link/frame.hpp"
 #include "actors/link/hello.hpp"
 #include "app/store/execute.hpp"
@@ -7,6 +8,7 @@
 #include "app/store/waiting_calls.hpp"
 #include "app/store/watching.hpp"
 #include "app/protocol/reply.hpp"
+#include "messages/handle_protocol.hpp"
 #include "messages/wire.hpp"
 #include "persistence/log_storage.hpp"
 #include "persistence/snapshot_file.hpp"
@@ -66,6 +68,23 @@ void write_codec(const std::filesystem::path& where) {
     wire_writer{bytes}.put(static_cast<std::uint16_t>(message.type)).put(message.group.value()).text(message.head);
     out.add("sample-" + std::to_string(number++), bytes + std::string{samples::joined(message.tail).view()});
   }
+}
+
+void write_client(const std::filesystem::path& where) {
+  corpus out{where, "client"};
+  const auto message = [](std::string_view bytes) { return framed(link_frame::client_message, bytes); };
+  std::string requests;
+  add_request(requests, 1, {session_step::command, 7, 1, 1, 1, "content"});
+  out.add("requests", "ab" + framed(link_frame::client_hello, encode(client_hello{.cluster = "troupe"}))
+                          + message(encode(handle_ping{7, {"signature"}}))
+                          + framed(link_frame::client_piece, requests.substr(0, 5)) + message(requests.substr(5)));
+  std::string opened;
+  add_answer(opened, {{1, session_step::open, 1}, std::nullopt, std::string_view{"\0\7", 2}});
+  std::string answers;
+  add_answer(answers, {{1, session_step::command, 1}, refusal::busy, "cause"});
+  out.add("answers", "aa" + message(encode(host_status{true, true, {5, 0}, {"tag"}})) + message(opened) + message(answers)
+                         + framed(link_frame::pong, "")
+                         + framed(link_frame::closing, encode_closing({link_refusal::crowded, "full"})));
 }
 
 void write_frame(const std::filesystem::path& where) {
@@ -459,6 +478,7 @@ int main(int argc, char** argv) {
     return 2;
   }
   const std::filesystem::path where{argv[1]};
+  write_client(where);
   write_codec(where);
   write_frame(where);
   write_hello(where);

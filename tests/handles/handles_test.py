@@ -1,98 +1,54 @@
 """Clients from troupe::connect, as real processes, while their hosts are killed, frozen and restored.
 
-usage: handles_test.py BIN [--rates | TEST...]
+usage: handles_test.py BIN [--rates [--tls] | TEST...]
 """
 import os
-import pathlib
 import random
-import select
 import signal
 import socket
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 import unittest
 
 from ports import free_port
+from sums import PATIENCE, SUMS, Cluster, Program, Proxy, wait_for
 
-SUMS = pathlib.Path(sys.argv.pop(1)).resolve() / "sums"
-PATIENCE = 180
 EXITED, SILENT, RESTARTED = "1", "2", "3"
+OPTIONS = sys.argv[1:]
 
 
-def wait_for(condition, about):
-    deadline = time.monotonic() + PATIENCE
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"waited in vain for {about}"
-        time.sleep(0.05)
-    return result
-
-
-class Program:
-    def __init__(self, case, *arguments):
-        self.child = subprocess.Popen([SUMS, *map(str, arguments)], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                      bufsize=0, cwd=case.folder)
-        case.addCleanup(self.kill)
-
-    def kill(self):
-        with self.child:
-            self.child.kill()
-
-    def send(self, line):
-        self.child.stdin.write(line.encode() + b"\n")
-
-    def has_reply(self, patience=0):
-        return bool(select.select([self.child.stdout], [], [], patience)[0])
-
-    def reply(self):
-        assert self.has_reply(PATIENCE), "there is no reply"
-        return self.child.stdout.readline().decode().strip()
-
-    def ask(self, line):
-        self.send(line)
-        return self.reply()
-
-
-class Sums(unittest.TestCase):
-    def setUp(self):
-        self.folder = self.enterContext(tempfile.TemporaryDirectory())
-        self.links = [f"127.0.0.1:{free_port()}" for _ in range(3)]
-        self.ports = [free_port() for _ in range(3)]
-        self.hosts = {}
-
-    def start(self, *places, name="data", level=0):
-        for i in places:
-            if i in self.hosts:
-                self.hosts[i].kill()
-            self.hosts[i] = Program(self, "host", i + 1, f"{name}-{i}", self.ports[i], level, *self.links)
-
-    def client(self, *ports):
-        return Program(self, "client", *(f"127.0.0.1:{port}" for port in ports or self.ports))
-
-    def leader(self):
-        return wait_for(lambda: [i for i, each in self.hosts.items() if each.ask("leads") == "1"], "a leader")[0]
-
-    def test_8_clients_add_100000_exactly_under_kills_freezes_and_snapshots(self):
+class Sums(Cluster):
+    def test_8_clients_with_tls_add_100000_exactly_under_kills_freezes_and_partitions(self):
         seed = int(os.environ.get("TROUPE_SEED", 1))
         print("seed", seed)
         chance = random.Random(seed)
+        self.require_tls()
+        self.make_links_cuttable()
+        doors = [Proxy(self, port) for port in self.ports]
+        ports = [each.port for each in doors]
         self.start(0, 1, 2)
-        clients = [self.client(*self.ports[i % 3:], *self.ports[:i % 3]) for i in range(8)]
+        clients = [self.client(*ports[i % 3:], *ports[:i % 3]) for i in range(8)]
         reader = self.client()
         self.assertEqual(clients[0].ask("watch"), "1")
-        for part in range(10):
+        for part, fault in enumerate(["kill", "freeze", "cut from hosts", "cut from all", "cut from clients"] * 2):
             for each in clients:
                 each.send(f"add 1250 {chance.choice([1, 4, 32])}")
             wait_for(lambda: int(reader.ask("get")) > part * 10000, "the first additions")
-            victim = self.leader() if part % 4 < 2 else chance.randrange(3)
-            self.hosts[victim].child.send_signal(signal.SIGSTOP if part % 2 else signal.SIGKILL)
+            victim = self.leader() if part < 5 else chance.randrange(3)
+            cut = self.links_of(victim) if fault in ("cut from hosts", "cut from all") else []
+            cut += [doors[victim]] if fault in ("cut from clients", "cut from all") else []
+            for each in cut:
+                each.passes.clear()
+            if not cut:
+                self.hosts[victim].child.send_signal(signal.SIGSTOP if fault == "freeze" else signal.SIGKILL)
             self.assertEqual([each.reply() for each in clients], ["added"] * 8)
-            if part % 2:  # The host now passes on the copies that it has received long ago.
-                self.hosts[victim].child.send_signal(signal.SIGCONT)
-            else:
+            for each in cut:  # The host now gets, or passes on, copies that were sent long ago.
+                each.passes.set()
+            if fault == "kill":
                 self.start(victim)
+            self.hosts[victim].child.send_signal(signal.SIGCONT)
         self.start(0, 1, 2)
         self.assertEqual([reader.ask("get"), reader.ask("downs")], ["100000", "0"])
         self.assertNotIn("0", [each.ask("snapshots") for each in self.hosts.values()])
@@ -159,7 +115,8 @@ class Sums(unittest.TestCase):
         self.assertRegex(client.ask("add 1 1"), "needs feature level 7.*supports only feature level 6")
         self.start(0, 1, 2)
         wait_for(lambda: "is at feature level 6; set max_feature_level" in client.ask("add 1 1"), "the advice")
-        self.assertEqual([Program(self, "plain", self.ports[0]).ask("add 1 1"), client.ask("get")], ["added", "1"])
+        plain = Program(self, "plain", self.hosts[0].ask("publish"))
+        self.assertEqual([plain.ask("add 1 1"), client.ask("get")], ["added", "1"])
         self.start(0, level=7)
         wait_for(lambda: client.ask("add 1 1") == "added", "level 7")
         for _ in range(3):  # A restarted host does not know its level at first.
@@ -179,10 +136,12 @@ class Sums(unittest.TestCase):
         self.assertEqual(clients[0].ask("get"), str(8 * count))
 
     def compare_rates(self):
-        os.environ["SUMS_RATES"] = "1"
+        self.variables["SUMS_RATES"] = "1"
+        if "--tls" in OPTIONS:
+            self.require_tls()
         self.start(0, 1, 2)
-        port = self.ports[self.leader()]
-        plain, handle = Program(self, "plain", port), self.client(port)
+        leader = self.leader()
+        plain, handle = Program(self, "plain", self.hosts[leader].ask("publish")), self.client(self.ports[leader])
         print("under way, commands a second by remote_actor and by connect, and the ratio: medians of 7 rounds")
         for under_way, count in (1, 1500), (64, 30000), (1024, 80000):
             def rate(client):
@@ -195,4 +154,4 @@ class Sums(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=[each.replace("--rates", "Sums.compare_rates") for each in sys.argv])
+    unittest.main(argv=[each.replace("--rates", "Sums.compare_rates") for each in sys.argv if each != "--tls"])

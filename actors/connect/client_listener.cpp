@@ -1,0 +1,199 @@
+#include "actors/connect/client_listener.hpp"
+
+#include "actors/connect/client_connections.hpp"
+#include "actors/link/url_password.hpp"
+#include "actors/log_quotes.hpp"
+#include "actors/logging.hpp"
+#include "actors/loop/loop_actor.hpp"
+#include "actors/support/log_throttle.hpp"
+
+#include <sys/resource.h>
+#include <unistd.h>
+
+namespace troupe {
+
+namespace {
+
+/// Returns how many descriptors the process may have.
+int descriptor_limit() {
+  rlimit limit{};
+  ::getrlimit(RLIMIT_NOFILE, &limit);
+  return static_cast<int>(std::min<rlim_t>(limit.rlim_cur, std::numeric_limits<int>::max()));
+}
+
+class client_listener final : public on_loop_with_sockets<client_listener_actor::base> {
+public:
+  client_listener(caf::actor_config& config, const client_rules& rules, tls::shared_credentials credentials,
+                  node_port_actor port, std::vector<int> sockets)
+      : on_loop_with_sockets<client_listener_actor::base>{config}, core_{rules},
+        credentials_{std::move(credentials)}, port_{std::move(port)}, sockets_{std::move(sockets)} {
+    drain_mailbox_in_each_turn();
+  }
+
+  [[nodiscard]] const char* name() const override { return "troupe.client-listener"; }
+
+private:
+  struct client {
+    stream* socket = nullptr;
+    std::shared_ptr<const client_address> address;
+  };
+
+  behavior_type make_behavior() override {
+    for (const int each : sockets_)
+      listeners_.push_back(&listen_at(each));
+    monitor(port_);
+    set_down_handler([this](const caf::down_msg&) { // The port's last answers leave before the timer.
+      port_ = nullptr;
+      delayed_send(this, duration::zero(), link_due{});
+    });
+    return {
+        frequent([this](client_message& m) {
+          step(connection_event::answered{m.client->id, std::move(m.bytes)});
+        }),
+        [this](link_due m) { port_ ? fire_timer(m.epoch) : quit(); },
+        [this](const credentials_reloaded& m) { renew_tls(credentials_ = m.credentials); },
+        [this](ask_client_counts) { return core_.counts(); },
+    };
+  }
+
+  void on_end() override {
+    clients_.clear();
+    gathered_.all.clear();
+    port_ = nullptr;
+  }
+
+  // The kernel gives out the lowest free descriptor. So a high one shows how few are left for the log and the links.
+  void let_in(stream& from) override {
+    const auto limit = descriptor_limit();
+    const auto reserve = std::min(limit / 4, 512);
+    if (from.descriptor() >= limit - reserve / 2)
+      return from.close();
+    clients_[from.id()] = {&from, std::make_shared<client_address>(client_outlet{this}, from.id())};
+    if (credentials_)
+      from.start_tls(credentials_, {}); // The core judges the certificate's name, and so the client learns the reason.
+    step(connection_event::accepted{from.id(), other_end_of(from.descriptor()).host,
+                                    from.descriptor() < limit - reserve});
+  }
+
+  void hear(stream& from, std::string_view bytes) override {
+    const auto* session = from.tls_session();
+    step(connection_event::received{from.id(), bytes, session != nullptr ? &session->peer_uris() : nullptr});
+  }
+
+  void hear_taken(stream& by, std::size_t /*bytes*/) override { step(connection_event::sent{by.id(), by.unsent()}); }
+  void lose(stream& lost) override { step(connection_event::lost{lost.id(), lost.tls_trouble()}); }
+
+  void fire_timer(std::uint64_t epoch) {
+    if (epoch != timer_epoch_)
+      return;
+    timer_at_ = instant::max();
+    step(connection_event::timer{[this](std::uint64_t id) { return clients_.at(id).socket->is_queued(); }});
+  }
+
+  template <class Event>
+  void step(Event event) {
+    const auto now = clock().now();
+    execute(core_.step(std::move(event), now), now);
+  }
+
+  void execute(client_connections::output out, instant now) {
+    for (auto& [id, bytes] : out.for_port)
+      gathered_.all.push_back({clients_.at(id).address, std::move(bytes)});
+    if (!out.for_port.empty())
+      request_end_of_turn();
+    for (const auto id : out.writes) {
+      auto& socket = *clients_.at(id).socket;
+      core_.fill(id, socket.output(), socket.unsent());
+      socket.flush();
+    }
+    for (const auto id : out.closes)
+      clients_.extract(id).mapped().socket->close();
+    for (const auto& [address, why] : out.refusals)
+      if (const auto times = logged_.times(address + why, now); times > 0)
+        logs().warn("event=remote_client_refused addr={} times={} why={}", address, times, in_log_quotes(why));
+    if (const bool is_crowded = core_.is_crowded(); std::exchange(is_crowded_, is_crowded) || is_crowded)
+      for (auto* each : listeners_)
+        each->read(!is_crowded);
+    if (const auto due = core_.due(); due < timer_at_) {
+      timer_at_ = due;
+      delayed_send(this, std::max(due - now, duration::zero()), link_due{++timer_epoch_});
+    }
+  }
+
+  // One message for each turn, however many frames arrive. So the port's mailbox cannot grow.
+  void end_turn() override {
+    if (auto gathered = std::exchange(gathered_, {}); port_)
+      send(port_, std::move(gathered));
+  }
+
+  client_connections core_;
+  tls::shared_credentials credentials_; ///< Null if TLS is off.
+  node_port_actor port_;                ///< Null once it has ended.
+  std::vector<int> sockets_;
+  std::vector<stream*> listeners_;
+  std::unordered_map<std::uint64_t, client> clients_;
+  client_messages gathered_;
+  bool is_crowded_ = false;
+  instant timer_at_ = instant::max();
+  std::uint64_t timer_epoch_ = 0;
+  log_throttle logged_;
+};
+
+} // namespace
+
+void check_client_access(const node_config& config, bool is_replicated_actor) {
+  const auto require = [](bool holds, const std::string& words) {
+    if (!holds)
+      throw std::invalid_argument{"node_config: clients" + words};
+  };
+  const auto& [listen, certificates, max_connections] = config.clients;
+  require(!listen.empty() || certificates.empty(), ".certificates are given, but clients.listen is empty");
+  if (listen.empty())
+    return;
+  require(is_replicated_actor, " is only for a replicated actor that is on no group_host");
+  const auto where = parse_endpoint(listen);
+  if (!where)
+    return require(false, ".listen: \"" + without_password(listen) + "\" is no address; HOST:PORT or [V6]:PORT is");
+  require(max_connections > 0, ".max_connections must be at least 1");
+  require(certificates.empty() || config.tls != tls_mode::off,
+          ".certificates need node_config::tls and node_config::certificates");
+  require(!certificates.empty() || config.tls != tls_mode::require,
+          ".certificates is empty, so no client could connect. Name those that troupe cert client --name NAME makes");
+  for (const auto& name : certificates)
+    require(!name.empty() && !name.contains('/'),
+            ".certificates has \"" + name + "\"; give each certificate's NAME, as in troupe://CLUSTER/client/NAME");
+  if (!is_loopback(*where) && !config.insecure && config.tls != tls_mode::require)
+    throw listen_error{"refusing to listen for clients on " + listen
+                       + ": other machines can reach this address, and could run every command; listen on a loopback "
+                         "address, require TLS, or set config.insecure if the network itself keeps strangers out"};
+}
+
+client_sockets::client_sockets(const client_access& access) {
+  const auto where = parse_endpoint(access.listen);
+  if (!where)
+    return;
+  auto opened = listen_on(*where);
+  if (const auto* words = std::get_if<std::string>(&opened))
+    throw listen_error{"config.clients: " + *words};
+  auto& [sockets, port] = std::get<listening_sockets>(opened);
+  sockets_ = std::move(sockets);
+  bound_ = to_string(endpoint{where->host, port});
+}
+
+client_sockets::~client_sockets() {
+  for (const int each : sockets_)
+    ::close(each);
+}
+
+client_listener_actor client_sockets::serve(caf::actor_system& system, const node_config& config,
+                                            tls::shared_credentials credentials, const node_port_actor& port) {
+  if (sockets_.empty())
+    return {};
+  client_rules rules{config.cluster, config.tls, config.clients.certificates, config.clients.max_connections};
+  rules.most_strangers = std::min(rules.most_strangers, static_cast<std::size_t>(descriptor_limit() / 4));
+  auto listener = spawn_on_loop<client_listener>(system, rules, std::move(credentials), port, sockets_);
+  sockets_.clear();
+  return listener;
+}
+
+} // namespace troupe
