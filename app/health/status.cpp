@@ -219,7 +219,6 @@ std::string status_json(const node_status& status) {
   json["disk_full"] = lacks_disk_space(peer);
   json["disk_full_cause"] = name_of(peer.full_disk_cause);
   json["can_vote"] = peer.has_say;
-  json["has_say"] = peer.has_say;
   json["longest_leader_silence_us"] = microseconds(peer.longest_leader_silence);
   for (const auto& each : status.holders.listed())
     json["memory_held_by"][std::string{each.field}] = each.bytes;
@@ -229,8 +228,7 @@ std::string status_json(const node_status& status) {
                                  {"match", follower.match.value()},
                                  {"lag", follower.match < peer.last ? peer.last - follower.match : 0},
                                  {"connected", follower.connected},
-                                 {"can_vote", follower.has_say},
-                                 {"has_say", follower.has_say}});
+                                 {"can_vote", follower.has_say}});
   json["waits_for"] = nullptr;
   if (!peer.waits_for.empty())
     json["waits_for"] = with_names_for(status.reader, peer.waits_for);
@@ -247,11 +245,8 @@ std::string status_json(const node_status& status) {
     json["clocks_off"].push_back({{"id", id.value()}, {"ahead_ms", error / 1000}});
   for (const auto& each : peer.members)
     json["members"].push_back({{"id", each.id.value()}, {"role", name_of(each.role)}, {"address", each.address}});
-  if (peer.leader_heard_ago) {
-    const auto age_ms = microseconds(*peer.leader_heard_ago) / 1000;
-    json["age_ms"] = age_ms;
-    json["leader_heard_ago_ms"] = age_ms;
-  }
+  if (peer.leader_heard_ago)
+    json["age_ms"] = microseconds(*peer.leader_heard_ago) / 1000;
   if (tls.expires_at)
     json["tls"] = {
         {"nodes", tls.nodes}, {"clients", tls.clients}, {"expires_at", *tls.expires_at}, {"warning", nullptr}};

@@ -57,7 +57,6 @@ struct node_status {
 };
 
 /// Returns the reply to TROUPE STATUS, in one line, with the diagnosis. docs/reference/fields.md lists its fields.
-/// `can_vote` and `age_ms` also appear as `has_say` and `leader_heard_ago_ms`, which the tool of release 0.8 reads.
 [[nodiscard]] std::string status_json(const node_status& status);
 
 } // namespace troupe::resp

@@ -105,9 +105,6 @@ TEST_CASE("The manual lists every field of INFO and of troupe status, and no oth
     return fields.info.contains("shards") && fields.status.contains("shards");
   }));
 
-  // The manual teaches only the new names of these.
-  fields.status.erase("has_say");
-  fields.status.erase("leader_heard_ago_ms");
   check_documented("INFO fields", fields.info);
   check_documented("Status fields", fields.status);
 }

@@ -433,10 +433,10 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
     node.settle();
     const auto json = R"({"id":2,"version":")" + std::string{troupe::release_version}
         + R"(","role":"leader","term":3,"leader":2,"commit":10,"applied":9,"last":12,"log_start":3,)"
-          R"("snapshot":{"index":6,"bytes":700},"disk_full":false,"disk_full_cause":"none","can_vote":true,"has_say":true,"longest_leader_silence_us":0,)"
+          R"("snapshot":{"index":6,"bytes":700},"disk_full":false,"disk_full_cause":"none","can_vote":true,"longest_leader_silence_us":0,)"
           R"("memory_held_by":{"keys":0,"sessions":0,"kept_replies":0,"client_output":0,"client_input":0},"followers":)"
-          R"([{"id":1,"match":12,"lag":0,"connected":true,"can_vote":true,"has_say":true},)"
-          R"({"id":3,"match":4,"lag":8,"connected":false,"can_vote":false,"has_say":false}],"waits_for":null,)"
+          R"([{"id":1,"match":12,"lag":0,"connected":true,"can_vote":true},)"
+          R"({"id":3,"match":4,"lag":8,"connected":false,"can_vote":false}],"waits_for":null,)"
           R"("feature_level":1,"promised_level":1,"supported_level":1,"time_ahead_ms":0,"clocks_off":[],"cluster":[)"s;
     const auto replies = node.hears(client);
     CHECK(replies.starts_with("+OK\r\n$"));
@@ -453,7 +453,7 @@ SCENARIO("INFO and TROUPE STATUS wait for what the peer says, in their place") {
   GIVEN("a peer whose log is to be repaired first") {
     node.status.peer.has_say = false;
     CHECK_NE(node.ask(client, "INFO raft\r\n").find("raft_can_vote:0\r\n"), std::string::npos);
-    CHECK_NE(node.ask(client, "TROUPE STATUS\r\n").find(R"("has_say":false,"longest)"), std::string::npos);
+    CHECK_NE(node.ask(client, "TROUPE STATUS\r\n").find(R"("can_vote":false,"longest)"), std::string::npos);
   }
   GIVEN("sections of INFO") {
     CHECK_EQ(node.ask(client, "INFO clients KEYSPACE\r\n"),
