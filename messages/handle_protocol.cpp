@@ -33,6 +33,8 @@ handle_message take_requests(number_reader& in) {
     const bool is_in_window = next.number >= next.oldest && next.number - next.oldest < most_open_commands;
     if (next.step > session_step::close || (next.step != session_step::read && !is_in_window))
       return {};
+    if (requests.all.size() > 2 * most_open_commands) // A window of reads, one of commands, or an `open`.
+      return {};
     requests.all.push_back(next);
   }
   return requests;

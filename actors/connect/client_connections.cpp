@@ -14,7 +14,9 @@ constexpr std::chrono::milliseconds signal_interval{250};
 constexpr std::size_t most_closes_in_a_step = 256;
 /// The refusals for all open requests of one handle take less.
 constexpr std::size_t harmless_bytes = std::size_t{512} << 10;
+constexpr std::size_t most_excess_bytes = 8 * harmless_bytes;
 
+constexpr std::string_view few_descriptors = "the host has too few file descriptors left. Raise its ulimit -n";
 constexpr std::string_view unread_replies = "this client has too many unread replies at its host: nothing was done";
 
 std::string without_hello(std::string_view what) {
@@ -41,8 +43,13 @@ std::string without_reads(const std::vector<host_answer>& answers) {
 // -- admission -------------------------------------------------------------------------------------------------------
 
 void client_connections::handle(connection_event::accepted&& event) {
-  strangers_.push_back({event.id, std::move(event.address), event.has_descriptors, now_});
+  using connection_event::descriptors;
+  strangers_.push_back({event.id, std::move(event.address), event.left == descriptors::enough, now_});
   places_.emplace(event.id, std::prev(strangers_.end()));
+  if (event.left == descriptors::too_few_to_reply) {
+    note_refusal(strangers_.back(), std::string{few_descriptors});
+    close(strangers_.back());
+  }
 }
 
 void client_connections::receive_hello(connection& own, const client_channel::item& first,
@@ -82,7 +89,7 @@ std::optional<refusal_notice> client_connections::judge(const connection& own, c
                           "the host has " + std::to_string(clients_.size())
                               + " clients. Keep one handle in each process, or raise config.clients.max_connections"};
   if (!own.has_descriptors)
-    return refusal_notice{link_refusal::crowded, "the host has too few file descriptors left. Raise its ulimit -n"};
+    return refusal_notice{link_refusal::crowded, std::string{few_descriptors}};
   return std::nullopt;
 }
 
@@ -134,10 +141,9 @@ void client_connections::receive_message(connection& own, std::string bytes) {
 void client_connections::handle(connection& own, connection_event::answered&& event) {
   if (own.now_is != phase::admitted)
     return;
-  if (has_too_much_unread(own))
-    if (const auto message = decode_handle_message(event.bytes);
-        const auto* answers = std::get_if<std::vector<host_answer>>(&message))
-      event.bytes = without_reads(*answers);
+  const auto message = has_too_much_unread(own) ? decode_handle_message(event.bytes) : handle_message{};
+  if (const auto* answers = std::get_if<std::vector<host_answer>>(&message))
+    return send(own, link_frame::client_message, without_reads(*answers), true);
   send(own, link_frame::client_message, std::move(event.bytes));
 }
 
@@ -146,17 +152,20 @@ bool client_connections::has_too_much_unread(const connection& own) const {
   return own.unread_bytes > (unread_bytes_ > most_total_bytes ? harmless_bytes : most_unread_bytes);
 }
 
-void client_connections::send(connection& own, link_frame type, std::string bytes) {
+// No new request reaches the port beyond the limit. So replies end by themselves, and only the rest needs a bound.
+void client_connections::send(connection& own, link_frame type, std::string bytes, bool has_replies) {
   const bool is_excess = has_too_much_unread(own);
   const auto before = own.unread_bytes;
+  if (before == 0)
+    own.drained_at = now_;
   own.channel.send(type, std::move(bytes));
   recount(own);
   out_.writes.push_back(own.id);
   if (!is_excess)
-    return;
-  own.excess_bytes += own.unread_bytes - before;
-  excess_bytes_ += own.unread_bytes - before;
-  if (excess_bytes_ > most_total_bytes && own.excess_bytes > harmless_bytes)
+    own.excess_bytes = 0;
+  else if (!has_replies)
+    own.excess_bytes += own.unread_bytes - before;
+  if (is_excess && (own.excess_bytes > most_excess_bytes || now_ - own.drained_at >= dead_after))
     refuse(own, {link_refusal::crowded, "the client does not read its replies"});
 }
 
@@ -172,13 +181,13 @@ void client_connections::recount(connection& own) {
     sum = sum - std::exchange(part, value) + value;
   };
   update(unread_bytes_, own.unread_bytes, own.channel.queued_bytes());
-  update(excess_bytes_, own.excess_bytes, std::min(own.excess_bytes, own.unread_bytes));
   update(joined_bytes_, own.joined_bytes, own.channel.joined_bytes());
 }
 
 // A shrinking backlog shows that the client reads. A few bytes that fit into the kernel's buffer do not.
 void client_connections::handle(connection& own, connection_event::sent event) {
   const bool has_backlog = event.unsent > 0 || own.unread_bytes > 0;
+  own.drained_at = now_;
   if (own.now_is == phase::refused && !has_backlog)
     return close(own);
   if (own.now_is == phase::admitted && has_backlog)
@@ -194,22 +203,28 @@ void client_connections::handle(connection& own, const connection_event::lost& e
   if (own.now_is != phase::refused && !event.tls_trouble.empty())
     note_refusal(own, with_library_names(event.tls_trouble));
   else if (own.now_is == phase::before_hello && now_ - own.since >= crowded_hello_deadline)
-    note_refusal(own, without_hello("it has sent no hello"));
+    note_missing_hello(own);
   close(own);
 }
 
 // When thousands of clients return together, their handshakes wait for this host. That time is not their fault.
 void client_connections::handle(const connection_event::timer& event) {
-  const auto deadline = is_crowded() ? crowded_hello_deadline : hello_deadline;
+  using connection_event::handshake;
+  const bool was_crowded = is_crowded();
   const auto has_time = [this] { return out_.closes.size() < most_closes_in_a_step; };
   while (!clients_.empty() && now_ - clients_.front().since >= dead_after && has_time())
     close(clients_.front());
-  for (auto next = strangers_.begin(); next != strangers_.end() && now_ - next->since >= deadline && has_time();) {
+  for (auto next = strangers_.begin(); next != strangers_.end() && has_time();) {
     auto& own = *next++;
-    if (now_ - own.since < hello_deadline && event.is_queued(own.id))
+    const auto tls = event.handshake_of(own.id);
+    own.has_handshake = tls != handshake::none;
+    if (tls == handshake::waits_for_host)
+      own.queued_at = now_;
+    const auto deadline = was_crowded && !own.has_handshake ? crowded_hello_deadline : hello_deadline;
+    if (now_ - std::max(own.since, own.queued_at) < deadline)
       continue;
     if (own.now_is == phase::before_hello)
-      note_refusal(own, without_hello("it has sent no hello"));
+      note_missing_hello(own);
     close(own);
   }
 }
@@ -232,6 +247,11 @@ void client_connections::refuse(connection& own, const refusal_notice& notice) {
   own.channel.clear();
   recount(own);
   send(own, link_frame::closing, encode_closing(notice));
+}
+
+void client_connections::note_missing_hello(const connection& own) {
+  note_refusal(own,
+               own.has_handshake ? "its TLS handshake has not ended in time" : without_hello("it has sent no hello"));
 }
 
 void client_connections::note_refusal(const connection& own, std::string why) {

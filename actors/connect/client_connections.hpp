@@ -28,10 +28,15 @@ struct client_rules {
 /// Each event names its connection.
 namespace connection_event {
 
+/// How many descriptors the process has left for its log and its links.
+enum class descriptors : std::uint8_t { enough, few, too_few_to_reply };
+/// How far a stranger's TLS has come.
+enum class handshake : std::uint8_t { none, waits_for_host, begun };
+
 struct accepted {
   std::uint64_t id = 0;
   std::string address;
-  bool has_descriptors = true; ///< The process has enough left for its log and its links.
+  descriptors left = descriptors::enough;
 };
 struct received {
   std::uint64_t id = 0;
@@ -53,24 +58,23 @@ struct lost {
   std::string tls_trouble = {};
 };
 struct timer {
-  /// Returns whether a connection's TLS handshake waits for this host.
-  std::function<bool(std::uint64_t id)> is_queued;
+  std::function<handshake(std::uint64_t id)> handshake_of;
 };
 
 } // namespace connection_event
 
 /// A connection is a *stranger* until its hello is accepted, and again once it is refused.
-/// No step visits all connections.
+/// No step visits all clients, and the strangers are bounded.
 class client_connections {
 public:
   static constexpr std::chrono::seconds hello_deadline{10};
-  /// While further connections wait to be accepted.
+  /// For a stranger without a TLS handshake, while further connections wait to be accepted.
   static constexpr std::chrono::seconds crowded_hello_deadline{1};
   /// An idle handle pings three times in that time.
   static constexpr std::chrono::seconds dead_after{30};
   /// Beyond so many unread bytes, a client's requests are refused as `busy`.
   static constexpr std::size_t most_unread_bytes = std::size_t{64} << 20;
-  /// Bounds three sums over all clients, each by itself: unread bytes, their excess, and incomplete messages.
+  /// Bounds two sums over all clients, each by itself: unread bytes, and incomplete messages.
   static constexpr std::size_t most_total_bytes = std::size_t{256} << 20;
 
   struct refused_client {
@@ -113,12 +117,15 @@ private:
     bool has_descriptors = true;
     instant since;             ///< The start of a stranger's phase, or a client's last sign of life.
     instant signalled_at = {}; ///< When a message of the client has last begun, or caused a `pong`.
+    instant queued_at = {};    ///< When its handshake last waited for this host.
+    instant drained_at = {};   ///< When its backlog last began or shrank.
     phase now_is = phase::before_hello;
     bool has_sent_bytes = false; ///< To this host.
+    bool has_handshake = false;
     client_channel channel = {};
-    std::size_t unread_bytes = 0; ///< These three are its parts of the sums.
-    std::size_t excess_bytes = 0; ///< What was queued although it had too many unread bytes.
+    std::size_t unread_bytes = 0; ///< These two are its parts of the sums.
     std::size_t joined_bytes = 0;
+    std::size_t excess_bytes = 0; ///< The refusals and statuses that it has caused since it has too many unread bytes.
   };
   using line = std::list<connection>;
 
@@ -134,12 +141,13 @@ private:
                                                     const tls::uri_list* certificate) const;
   void receive_message(connection& own, std::string bytes);
   [[nodiscard]] bool has_too_much_unread(const connection& own) const;
-  void send(connection& own, link_frame type, std::string bytes);
+  void send(connection& own, link_frame type, std::string bytes, bool has_replies = false);
   void recount(connection& own);
   /// Moves the connection to the end of that phase's line.
   void enter(connection& own, phase next);
   /// Sends the reason, and closes the connection once that has left.
   void refuse(connection& own, const refusal_notice& notice);
+  void note_missing_hello(const connection& own);
   void note_refusal(const connection& own, std::string why);
   void close(connection& own);
   [[nodiscard]] line& line_of(phase which) { return which == phase::admitted ? clients_ : strangers_; }
@@ -149,7 +157,6 @@ private:
   line clients_;
   std::unordered_map<std::uint64_t, line::iterator> places_;
   std::size_t unread_bytes_ = 0;
-  std::size_t excess_bytes_ = 0;
   std::size_t joined_bytes_ = 0;
   client_counts counts_;
   instant now_{};

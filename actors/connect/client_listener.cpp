@@ -21,6 +21,16 @@ int descriptor_limit() {
   return static_cast<int>(std::min<rlim_t>(limit.rlim_cur, std::numeric_limits<int>::max()));
 }
 
+connection_event::handshake handshake_of(const stream& socket) {
+  using connection_event::handshake;
+  const auto* session = socket.tls_session();
+  if (session == nullptr)
+    return handshake::none;
+  if (session->state() != tls::session::phase::undecided)
+    return handshake::begun;
+  return socket.is_queued() ? handshake::waits_for_host : handshake::none;
+}
+
 class client_listener final : public on_loop_with_sockets<client_listener_actor::base> {
 public:
   client_listener(caf::actor_config& config, const client_rules& rules, tls::shared_credentials credentials,
@@ -66,13 +76,15 @@ private:
   void let_in(stream& from) override {
     const auto limit = descriptor_limit();
     const auto reserve = std::min(limit / 4, 512);
-    if (from.descriptor() >= limit - reserve / 2)
-      return from.close();
+    const auto free = limit - from.descriptor();
+    using connection_event::descriptors;
+    const auto left = free > reserve ? descriptors::enough
+        : free > reserve / 2         ? descriptors::few
+                                     : descriptors::too_few_to_reply;
     clients_[from.id()] = {&from, std::make_shared<client_address>(client_outlet{this}, from.id())};
     if (credentials_)
       from.start_tls(credentials_, {}); // The core judges the certificate's name, and so the client learns the reason.
-    step(connection_event::accepted{from.id(), other_end_of(from.descriptor()).host,
-                                    from.descriptor() < limit - reserve});
+    step(connection_event::accepted{from.id(), other_end_of(from.descriptor()).host, left});
   }
 
   void hear(stream& from, std::string_view bytes) override {
@@ -87,7 +99,7 @@ private:
     if (epoch != timer_epoch_)
       return;
     timer_at_ = instant::max();
-    step(connection_event::timer{[this](std::uint64_t id) { return clients_.at(id).socket->is_queued(); }});
+    step(connection_event::timer{[this](std::uint64_t id) { return handshake_of(*clients_.at(id).socket); }});
   }
 
   template <class Event>

@@ -6,14 +6,19 @@
 #include "actors/connect/host_connection.hpp"
 #include "actors/link/resolver.hpp"
 #include "actors/link/url_password.hpp"
+#include "actors/log_quotes.hpp"
+#include "actors/logging.hpp"
 #include "actors/loop/calling_thread.hpp"
 #include "actors/loop/stray_messages.hpp"
 #include "actors/placement.hpp"
+#include "actors/support/log_throttle.hpp"
 #include "messages/program_version.hpp"
 
+#include <ctime>
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <random>
 #include <set>
 #include <unordered_map>
 
@@ -130,11 +135,15 @@ public:
     set_error_handler([](caf::scheduled_actor*, caf::error&) {});
     set_default_handler(drop_stray_message);
     request_end_of_turn();
+    warn_of_expiry();
     return {
         [this](handle_request& m) { return take(m); },
         [this](handle_event::actor_exited& m) { step(std::move(m)); },
         [this](handle_event::released m) { step(m); },
-        [this](handle_due m) { step(handle_event::timer{m.due}); },
+        [this](handle_due m) {
+          warn_of_expiry();
+          step(handle_event::timer{m.due});
+        },
         [this](const addresses_resolved& m) { note_addresses(m); },
         [this](const credentials_reloaded& m) { renew_tls(credentials_ = m.credentials); },
     };
@@ -191,6 +200,16 @@ private:
       look_up(name);
     for (const auto& [host, address] : out.dials)
       dial(host, address);
+  }
+
+  // Certificates go by the system's clock, as OpenSSL does.
+  void warn_of_expiry() {
+    if (!credentials_ || credentials_->expiry_warning(std::time(nullptr)).empty())
+      return;
+    const auto words = "this client's certificate is valid only until " + tls::date_of(credentials_->expires_at())
+        + "; replace it, and call troupe::reload_certificates";
+    if (expiry_warnings_.times(words, clock().now()) > 0)
+      logs().warn("event=certificate_expires words={}", in_log_quotes(words));
   }
 
   void reply(waiting_request& to, const outcome& how) try {
@@ -283,6 +302,7 @@ private:
   std::map<std::size_t, connection> connections_; ///< By host.
   std::unordered_map<std::uint64_t, waiting_request> waiting_;
   std::uint64_t last_waiter_ = 0;
+  log_throttle expiry_warnings_{std::chrono::hours{24}};
 };
 
 /// Returns the files with absolute paths, which also hold after a `chdir`.
@@ -330,7 +350,7 @@ caf::actor typed_parts::spawn_handle(caf::actor_system& system, const std::vecto
   const logger_guard guard;
   const auto session = spawn_at<handle_session, caf::actor>(
       system, placement::detached, std::move(parsed), options.cluster, credentials_of(certificates), signatures,
-      std::make_unique<handle_core>(addresses, std::move(names), options.timeout));
+      std::make_unique<handle_core>(addresses, std::move(names), options.timeout, std::random_device{}()));
   auto front = system.spawn<handle_front>(session, std::move(signatures), std::move(certificates));
   front->attach_functor([session] { caf::anon_send(session, handle_event::released{}); });
   return front;

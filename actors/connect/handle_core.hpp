@@ -79,8 +79,9 @@ public:
   /// Further requests are refused as `busy`.
   static constexpr std::size_t most_waiting = std::size_t{1} << 18;
 
-  handle_core(const std::vector<std::string>& addresses, std::vector<std::string> signatures, duration timeout)
-      : hosts_{addresses}, signatures_{std::move(signatures)}, tags_(signatures_.size()), timeout_{timeout} {}
+  handle_core(const std::vector<std::string>& addresses, std::vector<std::string> signatures, duration timeout,
+              std::uint64_t seed = 1)
+      : hosts_{addresses, seed}, signatures_{std::move(signatures)}, tags_(signatures_.size()), timeout_{timeout} {}
 
   template <class Event>
   [[nodiscard]] handle_output step(Event event, instant now) {

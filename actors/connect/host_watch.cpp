@@ -11,11 +11,14 @@ namespace troupe {
 
 namespace {
 
+constexpr std::chrono::milliseconds quickest_try{100};
 /// A first request waits so long for other hosts, which may show another cluster.
 constexpr std::chrono::milliseconds wait_for_witnesses{250};
 /// An election takes less, and so does a restored cluster to show its id floor.
 constexpr std::chrono::seconds settling_time{2};
-/// A refused request waits so long for hosts that do not reply.
+/// So many connections in a row must show another cluster. One host in a load balancer's pool may be a restored copy.
+constexpr unsigned enough_sightings = 8;
+/// A request of a refused client waits so long for hosts that do not reply.
 constexpr std::chrono::seconds wait_for_others{3};
 
 duration patience_for(const host_watch::demand& needs) {
@@ -31,7 +34,8 @@ std::string cluster_id_text(std::uint64_t id) {
 
 } // namespace
 
-host_watch::host_watch(const std::vector<std::string>& names) {
+host_watch::host_watch(const std::vector<std::string>& names, std::uint64_t seed)
+    : redials_{quickest_try, std::chrono::milliseconds{500}, seed}, random_{seed} {
   for (const auto& each : names)
     names_.push_back({each});
 }
@@ -60,15 +64,19 @@ void host_watch::note_addresses(std::size_t name, const std::expected<std::vecto
 
 void host_watch::note_connected(std::size_t host, instant now) {
   auto& own = all_.at(host);
+  redials_.reset();
   own = {.name = own.name,
          .address = own.address,
          .now_is = phase::connected,
+         .cluster = own.cluster,
+         .sightings = own.sightings,
          .dial_time = now - own.tried_at.value_or(now),
          .changed_at = now};
 }
 
 void host_watch::note_disconnected(std::size_t host, host_trouble why, instant now) {
   auto& own = all_.at(host);
+  own.waits_for = own.now_is == phase::dialing ? redials_.after_failure() : duration{};
   own.now_is = phase::down;
   own.trouble = std::move(why);
   own.changed_at = now;
@@ -77,6 +85,10 @@ void host_watch::note_disconnected(std::size_t host, host_trouble why, instant n
 
 void host_watch::note_status(std::size_t host, const host_status& status, instant now) {
   auto& own = all_.at(host);
+  if (status.cluster.id != own.cluster.id)
+    own.sightings = 1;
+  else if (own.now_is != phase::serving)
+    ++own.sightings;
   own.now_is = phase::serving;
   own.cluster = status.cluster;
   if (std::exchange(own.has_leader, status.has_leader) != status.has_leader)
@@ -127,9 +139,13 @@ bool host_watch::choose_cluster(bool has_requests, instant now) {
       own_ = *common;
     return false;
   }
-  for (std::size_t name = 0; name < names_.size(); ++name)
-    if (std::ranges::none_of(all_, [&](const host_state& each) { return each.name == name && shown_by(each) != 0; }))
+  for (std::size_t name = 0; name < names_.size(); ++name) {
+    const auto shows_it = [name](const host_state& each) {
+      return each.name == name && shown_by(each) != 0 && each.sightings >= enough_sightings;
+    };
+    if (std::ranges::none_of(all_, shows_it))
       return false;
+  }
   if (common->floor <= own_.floor)
     return false;
   own_ = *common;
@@ -140,23 +156,26 @@ bool host_watch::choose_cluster(bool has_requests, instant now) {
 bool host_watch::refuses(instant since, instant now) const {
   if (own_.id == 0 && !common_cluster())
     return true;
-  const bool is_late = now - since >= wait_for_others;
-  bool is_client_refused = false;
+  const auto has_failed = [since](const host_state& each) {
+    return each.now_is != phase::gone && !each.trouble.words.empty() && each.changed_at >= since;
+  };
+  const bool is_client_refused = std::ranges::any_of(all_, [&](const host_state& each) {
+    return has_failed(each) && each.trouble.what == host_trouble::kind::refuses_client;
+  });
+  const bool awaits_dials = !is_client_refused || now - since < wait_for_others;
   std::size_t refusing_names = 0;
   for (std::size_t name = 0; name < names_.size(); ++name) {
-    if (!is_late && names_[name].is_looking_up && !(names_[name].looked_up_at >= since))
+    if (awaits_dials && names_[name].is_looking_up && names_[name].looked_up_at.value_or(instant{}) < since)
       return false;
     bool is_refusing = false;
     for (const auto& each : all_) {
       if (each.name != name || each.now_is == phase::gone)
         continue;
-      const bool has_failed = !each.trouble.words.empty() && each.changed_at >= since;
       if (is_foreign(each) && each.has_leader && now - each.changed_at >= settling_time)
         is_refusing = true;
-      else if (each.now_is >= phase::connected || (!has_failed && !is_late))
+      else if (each.now_is >= phase::connected || (awaits_dials && !has_failed(each)))
         return false;
-      is_refusing = is_refusing || (has_failed && each.trouble.what != host_trouble::kind::out_of_reach);
-      is_client_refused = is_client_refused || (has_failed && each.trouble.what == host_trouble::kind::refuses_client);
+      is_refusing = is_refusing || (has_failed(each) && each.trouble.what != host_trouble::kind::out_of_reach);
     }
     refusing_names += is_refusing ? 1 : 0;
   }
@@ -178,15 +197,19 @@ void host_watch::choose(const demand& needs, instant now) {
   }
 }
 
-// Behind a load balancer, another connection may reach a host that knows the leader.
+// Behind a load balancer, another connection may reach a host of the handle's cluster that knows the leader.
 instant host_watch::closes_at(const host_state& host, const demand& needs) const {
   if (host.now_is == phase::dialing)
-    return host.tried_at.value_or(instant{}) + dial_deadline;
+    return host.tried_at.value_or(instant{}) + host.waits_for;
   const auto in_silence =
       host.pinged_at ? *host.pinged_at + patience_for(needs) + closes_after + host.dial_time : instant::max();
   const bool wants_leader = needs.has_requests || (needs.has_monitors && own_.id != 0);
-  const bool is_useless = wants_leader && !has_choice_ && host.now_is == phase::serving && !host.has_leader;
-  return is_useless && !host.pinged_at && host.received_at - host.changed_at >= settling_time ? instant{} : in_silence;
+  if (!wants_leader || has_choice_ || host.now_is != phase::serving || host.pinged_at)
+    return in_silence;
+  const auto lasted = host.received_at - host.changed_at;
+  const bool is_useless = is_foreign(host) ? host.sightings < enough_sightings || lasted >= dial_deadline
+                                           : !host.has_leader && lasted >= settling_time;
+  return is_useless ? instant{} : instant::max();
 }
 
 // Even an idle handle pings, so that neither its hosts nor a firewall forget its connections.
@@ -195,12 +218,14 @@ instant host_watch::next_try(std::optional<instant> tried_at, const demand& need
     return now;
   if (!needs.has_requests)
     return *tried_at + (needs.has_monitors ? signs_of_life::interval : idle_ping_interval);
-  return *tried_at + (has_choice_ ? duration{signs_of_life::interval} : std::chrono::milliseconds{100});
+  return *tried_at + (has_choice_ ? duration{signs_of_life::interval} : quickest_try);
 }
 
 instant host_watch::next_try(std::size_t host, const demand& needs, instant now) const {
   const auto& own = all_[host];
   const auto usual = next_try(own.tried_at, needs, now);
+  if (own.tried_at && own.now_is == phase::down)
+    return std::max(usual, *own.tried_at + own.waits_for);
   if (!own.tried_at || !needs.has_requests || chosen() != host)
     return usual;
   return std::min(usual, std::max(*own.tried_at, own.received_at) + std::chrono::milliseconds{250});
@@ -225,7 +250,7 @@ host_watch::output host_watch::step(const demand& needs, instant now) {
       continue;
     if (closes_at(own, needs) <= now) {
       const bool is_silent = own.now_is == phase::dialing || own.pinged_at;
-      note_disconnected(host, {.words = is_silent ? "it does not reply" : "it knows no leader"}, now);
+      note_disconnected(host, {.words = is_silent ? "it does not reply" : describe(own)}, now);
       out.closes.push_back(host);
     }
     if (own.now_is != phase::dialing && next_try(host, needs, now) <= now) {
@@ -236,6 +261,7 @@ host_watch::output host_watch::step(const demand& needs, instant now) {
       } else if (names_[own.name].is_fresh) {
         own.tried_at = now;
         own.now_is = phase::dialing;
+        own.waits_for = dial_deadline + std::chrono::milliseconds{random_() % 5000};
         out.dials.emplace_back(host, own.address);
       } else {
         look_up(own.name);
@@ -259,7 +285,7 @@ std::string host_watch::describe(const host_state& host) const {
     return "it knows no leader, and its cluster is not founded yet";
   if (is_foreign(host))
     return "it is in the cluster " + cluster_id_text(host.cluster.id) + ", but this handle keeps to the cluster "
-        + cluster_id_text(own_.id);
+        + cluster_id_text(own_.id) + ". Correct the address, start all restored hosts, or make a new handle";
   if (own_.id == 0 && !common_cluster())
     return "it is in the cluster " + cluster_id_text(host.cluster.id);
   return host.has_leader ? "it knows a leader" : "it knows no leader";

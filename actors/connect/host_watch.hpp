@@ -2,6 +2,7 @@
 /// What a handle knows of its hosts: when to dial, ping or close each, and which one gets the requests.
 #pragma once
 
+#include "actors/link/backoff.hpp"
 #include "messages/handle_protocol.hpp"
 #include "troupe/types.hpp"
 
@@ -33,6 +34,7 @@ public:
   /// A connection is closed so long after its host has begun to count as silent.
   static constexpr std::chrono::seconds closes_after{4};
   /// For TCP, TLS and the hello. A host takes some seconds for the handshakes of thousands of returning clients.
+  /// Each dial draws up to half as much again. Otherwise a host that is behind serves each just as it gives up.
   static constexpr std::chrono::seconds dial_deadline{10};
   static constexpr std::chrono::seconds idle_ping_interval{10};
 
@@ -51,7 +53,7 @@ public:
     instant due = instant::max(); ///< Of the next step.
   };
 
-  explicit host_watch(const std::vector<std::string>& names);
+  host_watch(const std::vector<std::string>& names, std::uint64_t seed);
 
   void note_addresses(std::size_t name, const std::expected<std::vector<std::string>, std::string>& found, instant now);
   void note_connected(std::size_t host, instant now);
@@ -94,10 +96,12 @@ private:
     phase now_is = phase::down;
     host_trouble trouble = {}; ///< Of the last connection or dial. Empty before the first has ended.
     cluster_mark cluster = {};
+    unsigned sightings = 0; ///< So many connections in a row have shown that id.
     bool has_leader = false;
     bool is_silent = false;
-    duration dial_time = {};               ///< At least two round trips.
-    instant changed_at = {};               ///< When a dial or connection has last ended, or `has_leader` has changed.
+    duration waits_for = {}; ///< From `tried_at`: until a dial is given up, or at least until the next one.
+    duration dial_time = {}; ///< At least two round trips.
+    instant changed_at = {}; ///< When a dial or connection has last ended, or `has_leader` has changed.
     std::optional<instant> tried_at = {};  ///< The last dial or ping.
     std::optional<instant> pinged_at = {}; ///< The first ping since its last sign of life.
     instant received_at = {};
@@ -122,6 +126,8 @@ private:
   std::vector<host_state> all_;
   cluster_mark own_;                      ///< Empty until the handle's first request leaves.
   std::optional<instant> first_shown_at_; ///< Of any cluster.
+  backoff redials_;
+  std::minstd_rand random_;
   std::size_t last_ = 0;
   bool has_choice_ = false;
   bool is_moving_on_ = false;

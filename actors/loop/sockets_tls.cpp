@@ -65,8 +65,11 @@ void sockets::renew(stream& which) {
 }
 
 /// A handshake takes a hundred times as long as a command. Thousands at once would hold up heartbeats, so they queue.
+/// Those that have begun come first. Otherwise none would end before all have begun, and all could time out together.
 void sockets::queue_handshake(stream& from, std::string_view bytes) {
-  handshakes_[from.tls_->rule().is_between_nodes ? 0 : 1].push_back({from.id_, std::string{bytes}});
+  auto& queue = handshakes_[from.tls_->rule().is_between_nodes ? 0 : 1];
+  const bool has_begun = from.tls_->state() == tls::session::phase::handshake;
+  queue.insert(has_begun ? queue.begin() : queue.end(), {from.id_, std::string{bytes}});
   from.is_queued_ = true;
   watch(from);
 }

@@ -56,7 +56,7 @@ struct rig {
   }
   void pass(duration span) {
     for (const auto until = now + span; (now = std::min(std::max(now, host.due()), until)) < until;)
-      step(event::timer{[this](std::uint64_t id) { return queued.contains(id); }});
+      step(event::timer{[this](std::uint64_t id) { return handshakes[id]; }});
   }
 
   instant now{1h};
@@ -64,7 +64,7 @@ struct rig {
   std::map<std::uint64_t, host_connection> clients;
   std::vector<std::string> for_port;
   std::set<std::uint64_t> closed;
-  std::set<std::uint64_t> queued;
+  std::map<std::uint64_t, event::handshake> handshakes;
 };
 
 std::optional<refusal> refusal_in(const std::string& message) {
@@ -87,11 +87,20 @@ TEST_CASE_FIXTURE(rig, "A host closes a silent stranger and names the upgrade st
 TEST_CASE_FIXTURE(rig, "A crowded host closes silent strangers sooner, but none whose handshake waits for the host") {
   for (const auto id : {1U, 2U, 3U})
     accept(id);
-  queued = {1};
+  handshakes[1] = event::handshake::waits_for_host;
   CHECK(host.is_crowded());
   pass(1500ms);
   CHECK(closed == std::set<std::uint64_t>{2, 3});
   CHECK_FALSE(host.is_crowded());
+  pass(1min);
+  handshakes[1] = handshakes[4] = handshakes[5] = event::handshake::begun;
+  accept(4);
+  accept(5);
+  pass(9s);
+  CHECK(closed.size() == 2);
+  pass(2s);
+  CHECK(closed.size() == 5);
+  CHECK(host.counts().last_refusal.contains("TLS handshake"));
 }
 
 TEST_CASE_FIXTURE(rig, "A host believes no length of a stranger's frame, and joins no endless message") {
@@ -150,6 +159,40 @@ TEST_CASE_FIXTURE(rig, "A client with too many unread replies is refused as busy
   CHECK(for_port.back() == request);
 }
 
+TEST_CASE_FIXTURE(rig, "A client that reads gets any number of replies, and one that only sends is closed") {
+  for (const auto id : {1U, 2U, 3U}) {
+    admit(id);
+    answer(id, session_step::command, client_connections::most_unread_bytes + 8 * mib);
+  }
+  for (int i = 0; i < 10; ++i) {
+    answer(1, session_step::command, client_connections::most_total_bytes / 8);
+    download(1, 1);
+    download(3, 1);
+    for (const auto id : {1U, 2U}) {
+      send(id, encode(handle_ping{}));
+      step(event::answered{id, encode(host_status{})});
+    }
+    pass(4s);
+    download(2);
+  }
+  CHECK(host.counts().connected == 3);
+
+  std::string requests;
+  for (std::uint64_t number = 1; number <= most_open_commands; ++number)
+    add_request(requests, 1, {session_step::read, 1, number, 1});
+  for (int i = 0; i < 100 && host.counts().connected == 3; ++i)
+    send(3, requests);
+  CHECK(host.counts().connected == 2);
+  for (int i = 0; i < 8; ++i) {
+    send(1, encode(handle_ping{}));
+    send(2, encode(handle_ping{}));
+    pass(4s);
+    step(event::answered{1, encode(host_status{})});
+  }
+  CHECK(download(1).end.value_or(host_trouble{}).words == "the client does not read its replies");
+  CHECK(host.counts().connected == 1);
+}
+
 TEST_CASE_FIXTURE(rig, "Unread replies and incomplete messages have bounds for all clients together") {
   constexpr auto part = client_connections::most_total_bytes / 8;
   for (std::uint64_t id = 1; id <= 9; ++id) {
@@ -160,16 +203,14 @@ TEST_CASE_FIXTURE(rig, "Unread replies and incomplete messages have bounds for a
   const auto unread = download(9).messages;
   CHECK(refusal_in(unread.at(0)) == std::nullopt);
   CHECK(refusal_in(unread.at(1)) == refusal::busy);
-  for (int i = 0; i < 9; ++i)
-    answer(1, session_step::command, part);
-  CHECK(download(1).end.value_or(host_trouble{}).words == "the client does not read its replies");
+  download(1);
 
   for (std::uint64_t id = 2; id <= 9; ++id) {
     download(id);
     send(id, std::string(part + 2 * mib, 'm'), (part + mib) / (2 * client_channel::piece_bytes));
     clients.at(id).channel().clear();
   }
-  CHECK(host.counts().connected == 7);
+  CHECK(host.counts().connected == 8);
   CHECK(host.counts().last_refusal.contains("too many large requests"));
 }
 

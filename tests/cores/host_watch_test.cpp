@@ -45,7 +45,7 @@ struct rig {
   const host down{.refuses = host_trouble::kind::out_of_reach};
   std::vector<std::string> names{"a", "b", "c"};
   std::array<host, 3> hosts;
-  host_watch watch{names};
+  host_watch watch{names, 1};
   instant now{1h};
   int switches = 0;
   int lookups = 0;
@@ -89,7 +89,7 @@ TEST_CASE_FIXTURE(rig, "A handle takes another cluster only if all its addresses
   for (std::size_t i = 0; i < 3; ++i)
     restart(i, in({0xb, 5}));
   CHECK_FALSE(refuses_within(1s)); // A restored cluster shows its floor only behind its first election.
-  CHECK(refuses_within(2s));
+  CHECK(refuses_within(3s));
   CHECK(watch.describe().contains("cluster 000000000000000b, but this handle keeps to the cluster 000000000000000a"));
   CHECK(switches == 0);
   hosts[1] = in({0xb, 6});
@@ -98,12 +98,34 @@ TEST_CASE_FIXTURE(rig, "A handle takes another cluster only if all its addresses
   CHECK(watch.chosen().has_value());
 }
 
+TEST_CASE_FIXTURE(rig, "A handle behind a load balancer passes over a restored copy while its own cluster serves") {
+  names = {"balancer"};
+  watch = host_watch{names, 1};
+  pass(1s);
+  for (int round = 0; round < 5; ++round) {
+    restart(0, in({0xb, 9}));
+    for (const auto until = hosts[0].dials + 3; hosts[0].dials < until && switches == 0;)
+      pass(10ms);
+    hosts[0] = in({0xa, 5});
+    pass(1s);
+    CHECK(watch.is_own(0));
+  }
+  CHECK(switches == 0);
+}
+
+TEST_CASE_FIXTURE(rig, "A new handle waits for a slow dial while other hosts refuse, and redials those less often") {
+  hosts[0].refuses = hosts[1].refuses = host_trouble::kind::wrong_host;
+  hosts[2].status.reset();
+  CHECK_FALSE(refuses_within(9s));
+  CHECK(hosts[0].dials < 30);
+}
+
 TEST_CASE_FIXTURE(rig, "A served handle waits for hosts that restart, unless a host refuses its certificate") {
   pass(1s);
   restart(0, {.refuses = host_trouble::kind::wrong_host});
   restart(1, down);
   restart(2, {.status = std::nullopt});
-  CHECK_FALSE(refuses_within(12s));
+  CHECK_FALSE(refuses_within(16s));
   restart(0, {.refuses = host_trouble::kind::refuses_client});
   CHECK_FALSE(refuses_within(1s));
   CHECK(refuses_within(3100ms));
@@ -120,7 +142,7 @@ TEST_CASE_FIXTURE(rig, "A handle dials a silent host again after a lookup, and o
   pass(3s);
   CHECK(hosts[2].dials == 2);
   CHECK(lookups == 4);
-  pass(host_watch::dial_deadline);
+  pass(host_watch::dial_deadline * 3 / 2);
   CHECK(hosts[2].dials == 3);
   CHECK(hosts[1].dials == 1);
   hosts[0] = hosts[1];

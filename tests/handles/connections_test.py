@@ -92,6 +92,12 @@ class Connections(Cluster):
         self.assertEqual(client.ask("add 1 1"), "added")
         wait_for(lambda: "Replace that by config.clients" in log.read_text(), "the warning")
 
+    def test_a_client_warns_before_its_certificate_expires(self):
+        self.require_tls(client_days=3)
+        log = pathlib.Path(self.folder, "log")
+        Program(self, "client", f"127.0.0.1:{free_port()}", log=self.enterContext(log.open("w")))
+        wait_for(lambda: "event=certificate_expires" in log.read_text(), "the warning")
+
     def test_a_handle_passes_over_a_host_of_another_cluster(self):
         self.start(0, 1, 2)
         taken = free_port()

@@ -102,10 +102,11 @@ class Cluster(unittest.TestCase):
         self.ports = [free_port() for _ in range(3)]
         self.hosts, self.variables, self.between = {}, {}, {}
 
-    def require_tls(self):
+    def require_tls(self, client_days=100):
         if not (BIN / "troupe").exists():
             self.skipTest("this test needs the program troupe, which makes certificates")
-        for words in "init", "client --name front", *(f"node --id {i} --hosts nowhere.test" for i in (1, 2, 3)):
+        nodes = [f"node --id {i} --hosts nowhere.test" for i in (1, 2, 3)]
+        for words in "init", f"client --name front --days {client_days}", *nodes:
             subprocess.run([BIN / "troupe", "cert", *words.split()], cwd=self.folder, check=True, capture_output=True)
         self.variables["SUMS_CERTS"] = "certs"
 
