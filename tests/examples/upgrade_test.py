@@ -1,6 +1,7 @@
 """The lock service in its two versions, as real processes: the upgrade, its monitors, and its HTTP port."""
 import itertools
 import json
+import socket
 import subprocess
 import threading
 import unittest
@@ -108,6 +109,19 @@ class Locks(Case):
         self.servers[2].kill()
         wait_for(lambda: "unreachable" in [each["code"] for each in self.status(0).get("problems", [])], "a diagnosis")
         self.assertIn("if its disk is lost, call change_members to replace it", self.get(0, "/status")[1])
+
+    def test_the_status_and_the_metrics_count_clients_and_refusals(self):
+        for i in range(3):
+            self.start(i, "lock_server")
+        wait_for(lambda: self.get(0, "/readyz")[0] == 200, "readiness")
+        self.assertEqual(self.client("ada")[1]("holder printer"), "nobody")
+        with socket.create_connection(("127.0.0.1", self.ports[0]), PATIENCE) as stranger:
+            stranger.sendall(b"GET /status HTTP/1.1\r\n\r\n")
+            self.assertEqual(stranger.recv(1), b"")
+        wait_for(lambda: "troupe_remote_clients 1\n" in self.get(0, "/metrics")[1], "the client")
+        self.assertIn("troupe_remote_clients_refused_total 1\n", self.get(0, "/metrics")[1])
+        self.troupe("status", "--at", f"127.0.0.1:{self.pages[0]}").require_end(
+            0, "clients   1 connected, 1 refused; the last at 127.0.0.1: it sends no hello")
 
     def test_tools_advise_only_what_works_at_an_embedded_node(self):
         self.start(0, "lock_server")
