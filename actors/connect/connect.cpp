@@ -345,6 +345,7 @@ caf::actor typed_parts::spawn_handle(caf::actor_system& system, const std::vecto
   }
   auto certificates = checked_certificates(options.certificates);
   std::vector<std::string> names;
+  names.reserve(signatures.size());
   for (const auto& each : signatures)
     names.push_back(each.name);
   const logger_guard guard;

@@ -1,6 +1,8 @@
 // Which cluster a handle keeps to, and when it gives up a connection or a request, on virtual time.
 #include "actors/connect/host_watch.hpp"
 
+#include "actors/connect/handle_core.hpp"
+
 #include <doctest/doctest.h>
 
 namespace troupe::host_watch_test {
@@ -31,7 +33,7 @@ struct rig {
           watch.note_life(i, now), watch.note_status(i, *status, now);
     }
   }
-  void restart(std::size_t i, host next) {
+  void restart(std::size_t i, const host& next) {
     hosts.at(i) = next;
     watch.note_disconnected(i, {.words = "its connection has ended"}, now);
   }
@@ -148,6 +150,16 @@ TEST_CASE_FIXTURE(rig, "A handle dials a silent host again after a lookup, and o
   hosts[0] = hosts[1];
   pass(1s);
   CHECK(hosts[1].dials == 2);
+}
+
+TEST_CASE("A pause of the client's process uses up no request's timeout") {
+  handle_core handle{{"host"}, {}, 30s};
+  instant now{1h};
+  REQUIRE(handle.step(handle_event::request{1, 1, std::nullopt, "command"}, now).replies.empty());
+  const auto resumed_at = now += 1min;
+  while (now - resumed_at < 1min && handle.step(handle_event::flush{}, now).replies.empty())
+    now += 100ms;
+  CHECK(now - resumed_at == 30s);
 }
 
 } // namespace troupe::host_watch_test

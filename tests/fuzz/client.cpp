@@ -18,7 +18,7 @@ std::vector<std::string> receive_at_host(const chunks& stream) {
   static_cast<void>(host.step(connection_event::accepted{1, "client"}, {}));
   std::vector<std::string> messages;
   for (const auto& each : stream) {
-    const std::vector<char> piece = each; // A view that outlives its step is then found.
+    const std::vector<char> piece(each.begin(), each.end()); // A view that outlives its step is then found.
     for (auto& [id, bytes] : host.step(connection_event::received{1, fuzz::view(piece)}, {}).for_port) {
       static_cast<void>(decode_handle_message(bytes));
       messages.push_back(std::move(bytes));

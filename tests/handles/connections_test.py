@@ -69,11 +69,13 @@ class Connections(Cluster):
         container = self.in_namespaces("--pid", "--fork", "--kill-child")
         first, second = (self.client(self.ports[0], launcher=container) for _ in range(2))
         self.assertEqual([first.ask("upload 1"), second.ask("upload 1")], ["1", "2"])
-        host.child.send_signal(signal.SIGSTOP)
-        first.send("get")
-        second.send("downs")
-        host.child.send_signal(signal.SIGCONT)
-        self.assertEqual([first.reply(), second.reply()], ["2", "0"])
+        for one, other in (first, second), (second, first):
+            host.child.send_signal(signal.SIGSTOP)
+            one.send("get")
+            other.send("downs")
+            host.child.send_signal(signal.SIGCONT)
+            self.assertEqual([one.reply(), other.reply()], ["2", "0"])
+        self.assertEqual(host.ask("clients"), "2")
 
     def test_a_cluster_that_requires_tls_refuses_a_client_without_it(self):
         self.require_tls()

@@ -134,11 +134,11 @@ std::string keep_busy(caf::actor_system& system, std::chrono::seconds span) {
 void client(caf::actor_system& system, const std::function<sum_actor()>& connect) {
   const auto sums = connect();
   const caf::scoped_actor self{system};
-  const auto ask = [&](const sum_actor& at, auto request) {
+  const auto ask = [&](const sum_actor& at, const auto& request) {
     std::string line;
     const auto fail = [&](const caf::error& why) { line = troupe::compat::render(system, why); };
     auto asked = self->request(at, caf::infinite, request);
-    if constexpr (std::is_same_v<decltype(request), caf::open_atom>)
+    if constexpr (std::is_same_v<decltype(request), const caf::open_atom&>)
       std::move(asked).receive([&](const std::string& reply) { line = std::to_string(reply.size()); }, fail);
     else
       std::move(asked).receive([&](std::int64_t reply) { line = std::to_string(reply); }, fail);

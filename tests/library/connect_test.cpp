@@ -220,6 +220,7 @@ TEST_CASE_FIXTURE(two_systems, "A handle carries a reply that no frame of a link
   CHECK(error_of(handle, part, [] {}) == "");
   std::vector<caf::actor> readers;
   std::array<std::size_t, 12> sizes{};
+  readers.reserve(sizes.size());
   for (auto& each : sizes)
     readers.push_back(client.spawn([&handle, &each](caf::event_based_actor* reader) {
       reader->request(handle, caf::infinite, caf::get_atom_v).then([&each](const std::string& all) {
