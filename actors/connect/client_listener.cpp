@@ -170,7 +170,7 @@ void check_client_access(const node_config& config, bool is_replicated_actor) {
   require(certificates.empty() || config.tls != tls_mode::off,
           ".certificates need node_config::tls and node_config::certificates");
   require(!certificates.empty() || config.tls != tls_mode::require,
-          ".certificates is empty, so no client could connect. Name those that troupe cert client --name NAME makes");
+          ".certificates is empty, so no client could connect. Name the client certificates that troupe cert makes");
   for (const auto& name : certificates)
     require(!name.empty() && !name.contains('/'),
             ".certificates has \"" + name + "\"; give each certificate's NAME, as in troupe://CLUSTER/client/NAME");

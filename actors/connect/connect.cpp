@@ -310,7 +310,7 @@ tls_files checked_certificates(tls_files files) {
   auto& [certificate, key, ca, crl] = files;
   if (!(certificate + key + ca + crl).empty() && (certificate.empty() || key.empty() || ca.empty()))
     throw std::invalid_argument{"connect: certificates need a certificate, its key and a ca. "
-                                "troupe cert client --name NAME makes the first two"};
+                                "troupe cert makes all three"};
   for (auto* path : {&certificate, &key, &ca, &crl})
     if (!path->empty())
       *path = std::filesystem::absolute(*path).string();
