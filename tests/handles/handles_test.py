@@ -34,7 +34,7 @@ class Sums(Cluster):
         self.assertEqual(clients[0].ask("watch"), "1")
         for part, fault in enumerate(["kill", "freeze", "cut from hosts", "cut from all", "cut from clients"] * 2):
             for each in clients:
-                each.send(f"add 1250 {chance.choice([1, 4, 32])}")
+                each.send(f"add 1250 {chance.choice([4, 16, 64])}")
             wait_for(lambda: int(reader.ask("get")) > part * 10000, "the first additions")
             victim = self.leader() if part < 5 else chance.randrange(3)
             cut = self.links_of(victim) if fault in ("cut from hosts", "cut from all") else []
