@@ -1,11 +1,13 @@
 // troupe/group_host.hpp: a running node that hosts groups.
 #include "troupe/group_host.hpp"
 
+#include "actors/durable_peer.hpp"
 #include "actors/groups/kind_levels.hpp"
+#include "actors/host_extension.hpp"
 #include "actors/hosted_group.hpp"
 #include "actors/loop/calling_thread.hpp"
-#include "actors/managed_node.hpp"
 #include "actors/node_calls.hpp"
+#include "actors/node_config.hpp"
 #include "messages/host_name.hpp"
 #include "persistence/file_system.hpp"
 
@@ -49,8 +51,16 @@ node_config with_groups(node_config config) {
 
 node_options options_of_host(const node_config& config) {
   auto options = checked_options(config);
-  options.hosts_groups = true;
   options.wanted_feature_level = std::max(options.wanted_feature_level, groups::first_host_level);
+  return options;
+}
+
+// A host's defaults have touched the policy, so `make_peer` cannot tell that the program has not.
+peer_options options_of_hosted_service(const node_config& config) {
+  require_no_lease(config);
+  auto options = config.options;
+  options.snapshots.trailing_entries = options.snapshots.trailing_entries.value_or(0);
+  options.snapshots.kept = options.snapshots.kept.value_or(1);
   return options;
 }
 
@@ -81,6 +91,7 @@ group_host_config group_host_config::of(std::uint64_t id, std::string directory,
 struct group_host::inside {
   std::unique_ptr<file_system> files = real_file_system();
   host_access access;
+  std::shared_ptr<host_extension> extension = std::make_shared<host_extension>();
   running_node running;
   peer_actor root = running.peer();
   caf::actor whole = caf::actor_cast<caf::actor>(running.whole());
@@ -91,8 +102,8 @@ struct group_host::inside {
       : access{&system, config, {}, {}, config.http ? config.http(config) : nullptr}, running{system, *files,
                                                                                               options_of_host(config),
                                                                                               nullptr,
-                                                                                              end_handler_of(config)} {
-    access.keeper = running.group_keeper();
+                                                                                              end_handler_of(config), extension} {
+    access.keeper = extension->keeper();
     access.acceptor = running.acceptor();
     if (access.observer)
       access.observer->attach(system, running, {});
@@ -198,9 +209,33 @@ change_result change_members_on_host(const caf::actor& keeper, group_id id, cons
   return ask_for_change(keeper, groups::change_group{id, change});
 }
 
-void refuse_backup_on_host() {
-  throw std::runtime_error{"a group on a group_host has no backup, since no restore could found it; export its state "
-                           "with reads"};
+// -- durable peers on a host -----------------------------------------------------------------------------------------
+
+std::unique_ptr<durable_peer::inside> durable_peer::inside::start(const group_host& host, group_id id,
+                                                                  const service_source& source) {
+  const auto& access = access_to(host);
+  const logger_guard guard;
+  const auto label = label_of(access.config);
+  const log_scope scope{label};
+  auto options = options_of_hosted_service(access.config);
+  auto made = std::make_unique<inside>(*access.system, access.config, source);
+  made->observer = access.observer;
+  made->acceptor = access.acceptor;
+  made->change_on_host = std::bind_front(change_members_on_host, access.keeper, id);
+  const auto service = std::exchange(made->service, nullptr);
+  const auto peer = open_on_host(access, {id, std::move(options), nullptr, 1, service, source.takes_batches}).peer;
+  made->attach(peer, caf::actor_cast<caf::actor>(peer));
+  return made;
+}
+
+durable_peer durable_peer::on_host(group_host& host, group_id id, const service_actor& service,
+                                   const service_factory& factory) {
+  return durable_peer{inside::start(host, id, source_of(service, factory))};
+}
+
+durable_peer durable_peer::on_host(group_host& host, group_id id, const batch_service_actor& service,
+                                   const batch_service_factory& factory) {
+  return durable_peer{inside::start(host, id, source_of(service, factory))};
 }
 
 } // namespace troupe

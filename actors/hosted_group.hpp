@@ -2,6 +2,7 @@
 /// How a `node` or a `durable_peer` gets its peer from a `group_host`.
 #pragma once
 
+#include "actors/groups/messages.hpp"
 #include "actors/running_node.hpp"
 
 #include <memory>
@@ -24,8 +25,5 @@ struct host_access {
 
 /// Executes the `change_members` of a group's owner.
 [[nodiscard]] change_result change_members_on_host(const caf::actor& keeper, group_id id, const member_change& change);
-
-/// Throws `std::runtime_error` with the reason.
-[[noreturn]] void refuse_backup_on_host();
 
 } // namespace troupe

@@ -1,25 +1,17 @@
 // The managed interface: a running node with a port, and, unless it is given one, an actor system of its own.
-#include "actors/managed_node.hpp"
-
 #include "actors/connect/client_listener.hpp"
 #include "actors/groups/kind_levels.hpp"
 #include "actors/hosted_group.hpp"
-#include "actors/link/tickets.hpp"
-#include "actors/link/url_password.hpp"
-#include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/loop/calling_thread.hpp"
 #include "actors/node_calls.hpp"
+#include "actors/node_config.hpp"
 #include "actors/node_snapshots.hpp"
 #include "actors/peer/handles.hpp"
-#include "actors/peer/validate.hpp"
 #include "actors/port/courier.hpp"
 #include "actors/port/effect_relay.hpp"
 #include "actors/port/port.hpp"
-#include "actors/recovered_state.hpp"
-#include "actors/running_node.hpp"
-#include "messages/features.hpp"
-#include "messages/host_name.hpp"
+#include "actors/shard_extension.hpp"
 #include "messages/log_offsets.hpp"
 #include "messages/shard_map.hpp"
 #include "persistence/file_system.hpp"
@@ -28,222 +20,46 @@
 #include "troupe/node_port.hpp"
 #include "troupe/replicated_machine.hpp"
 
-#include <algorithm>
-#include <cstdio>
-#include <cstdlib>
-#include <filesystem>
 #include <mutex>
 #include <optional>
-#include <random>
-#include <tuple>
 #include <utility>
 
 namespace troupe {
 
 namespace {
 
-/// The default. No destructors: actors are running, and nothing that was promised needs them.
-node_end_handler end_process(log_label label) {
-  return [label = std::move(label)](const node_end& end) {
-    print_fatal(end.words, label);
-    std::_Exit(1);
-  };
-}
-
-/// The code with which this thread has called `exit`. It is noted only once an `on_end` has been called.
-thread_local std::optional<int> own_exit_code;
-thread_local bool is_in_on_end = false;
-
-endpoint parse_address(const std::string& name, const std::string& text) {
-  if (auto parsed = parse_endpoint(text))
-    return *std::move(parsed);
-  throw std::invalid_argument{"node_config: " + name + ": \"" + without_password(text)
-                              + "\" is no address; HOST:PORT or [V6]:PORT is"};
-}
-
-void require(bool holds, const std::string& words) {
-  if (!holds)
-    throw std::invalid_argument{"node_config: " + words};
-}
-
-/// Refuses the ticket of a cluster other than the one that the program names. The default name counts as none.
-/// A directory that has joined only gets a warning, since its data is that cluster's already.
-void check_cluster_name(const node_config& config, const join_ticket& ticket) {
-  const auto own = name_without_shards(config.cluster);
-  const auto theirs = name_without_shards(ticket.cluster);
-  if (own == theirs || own.empty() || own == node_config{}.cluster)
-    return;
-  const auto words = "ticket is for the cluster \"" + theirs + "\", but cluster is \"" + own + '"';
-  const auto noted = data_directory::read_identity(*real_file_system(), config.data_directory);
-  const bool has_joined = noted && noted->cluster == ticket.cluster && noted->ticket.empty();
-  require(has_joined, words + ". Get a ticket from a member of \"" + own + "\", or correct the name");
-  const auto label = node_label(theirs, ticket.id);
-  const log_scope scope{label};
-  logs().warn("event=cluster_name_ignored why={} remedy={}", in_log_quotes(words),
-              in_log_quotes("this directory has joined " + theirs + ". If that is right, correct config.cluster"));
-}
-
-/// Fills in what the ticket says.
-node_config with_ticket(node_config config) {
-  if (config.ticket.empty())
-    return config;
-  const auto ticket = parse_ticket(config.ticket);
-  require(ticket.has_value(), "ticket is damaged, or is none of change_members");
-  require(config.id == nobody || config.id == ticket->id, "ticket is for " + node_name(ticket->id));
-  config.id = ticket->id;
-  check_cluster_name(config, *ticket);
-  require(shards_in_name(ticket->cluster) == shards_in_name(config.cluster),
-          "ticket is for the cluster \"" + ticket->cluster + "\", which has another number of shards");
-  require(has_groups_in_name(ticket->cluster) == has_groups_in_name(config.cluster),
-          has_groups_in_name(ticket->cluster) ? "ticket is for a group_host" : "ticket is for a node, and no group_host");
-  config.cluster = ticket->cluster;
-  return config;
-}
-
 /// Fills in what a sharded node needs.
 node_config with_shards(node_config config, const sharding::setup& shards) {
   const auto& options = shards.options;
-  require(shards.factory != nullptr, "there is no shard_factory");
-  require(config.reads.what == read_policy::kind::leader, "a sharded_node reads at the leaders; leave reads unset");
-  require(options.shards >= 1 && options.shards <= most_shards,
+  require_setting(shards.factory != nullptr, "there is no shard_factory");
+  require_setting(config.reads.what == read_policy::kind::leader, "a sharded_node reads at the leaders; leave reads unset");
+  require_setting(options.shards >= 1 && options.shards <= most_shards,
           "shards must be from 1 to " + std::to_string(most_shards));
-  require(options.replicas >= 1 && (!config.ticket.empty() || options.replicas <= config.peers.size()),
+  require_setting(options.replicas >= 1 && (!config.ticket.empty() || options.replicas <= config.peers.size()),
           "replicas (" + std::to_string(options.replicas) + ") must be from 1 to the number of peers");
-  require(options.zone.size() <= longest_zone_name,
+  require_setting(options.zone.size() <= longest_zone_name,
           "zone must have at most " + std::to_string(longest_zone_name) + " bytes");
-  require(!options.repair_after || *options.repair_after > duration::zero(),
+  require_setting(!options.repair_after || *options.repair_after > duration::zero(),
           "repair_after must be positive; std::nullopt turns repairs off");
-  require(config.options.limits.proposal_bytes >= 2 * shards.part_bytes,
+  require_setting(config.options.limits.proposal_bytes >= 2 * shards.part_bytes,
           "options.limits.proposal_bytes must be at least 2 MiB, so that shards can move");
-  require(!config.cluster.empty(), "cluster is empty");
+  require_setting(!config.cluster.empty(), "cluster is empty");
   config.cluster = name_with_shards(config.cluster, options.shards);
   return config;
 }
 
-/// Puts each limit into the range in which it works. `require_sound` refuses those that stay outside.
-node_config with_working_limits(node_config config) {
-  config.options = capped(std::move(config.options));
-  config.reads.max_age = std::min(config.reads.max_age, longest_setting);
-  auto& gather = config.gather;
-  for (auto* bytes : {&gather.waiting_bytes, &gather.unanswered_bytes, &gather.lot_answer_bytes, &gather.answer_bytes})
-    *bytes = std::min(*bytes, highest_setting);
-  constexpr std::size_t short_operation_bytes = 64;
-  if (gather.waiting_bytes > 0)
-    gather.waiting_bytes = std::max(gather.waiting_bytes, short_operation_bytes);
-  if (gather.unanswered_bytes > operation_cost_bytes)
-    gather.unanswered_bytes = std::max(gather.unanswered_bytes, operation_cost_bytes + short_operation_bytes);
-  return config;
-}
-
-void require_sound(const node_config& config) {
-  require(config.id != nobody, "id is 0, which is nobody; a node's id is from 1");
-  require(config.peers.contains(config.id) || !config.ticket.empty(),
-          "peers does not name this node, " + std::to_string(config.id.value()));
-  require(!config.peers.contains(nobody), "peers names 0, which is nobody");
-  require(!config.data_directory.empty(), "data_directory is empty");
-  require(!config.cluster.empty(), "cluster is empty");
-  require(config.tls != tls_mode::off || config.certificates.certificate.empty(),
-          "certificates are given, and tls is off; set it to tls_mode::require");
-  require(config.max_feature_level <= highest_feature_level,
-          "max_feature_level (" + std::to_string(config.max_feature_level) + ") must be at most "
-              + std::to_string(highest_feature_level));
-  require((config.reads.what == read_policy::kind::stale) == (config.reads.max_age > duration::zero()),
-          "reads.max_age must be positive for stale reads, and 0 for all others");
-  constexpr auto least_segment = std::size_t{4} << 10;
-  constexpr auto most_segment = std::size_t{1} << 30;
-  require(config.segment_bytes >= least_segment && config.segment_bytes <= most_segment,
-          "segment_bytes (" + std::to_string(config.segment_bytes) + ") must be from 4 KiB to 1 GiB");
-  if (const auto words = validate(config.options); !words.empty())
-    throw std::invalid_argument{"node_config: options: " + words};
-  const auto& limits = config.options.limits;
-  require(limits.request_bytes <= largest_message_bytes, "options.limits.request_bytes must be from 1 to 32 MiB");
-  require(limits.proposal_bytes <= largest_message_bytes, "options.limits.proposal_bytes must be from 1 to 32 MiB");
-  const auto& gather = config.gather;
-  for (const auto& [bytes, name, least] : {std::tuple{gather.lot_bytes, "lot_bytes", std::size_t{1}},
-                                           {gather.waiting_bytes, "waiting_bytes", 1},
-                                           {gather.unanswered_bytes, "unanswered_bytes", operation_cost_bytes + 1},
-                                           {gather.lot_answer_bytes, "lot_answer_bytes", 1},
-                                           {gather.answer_bytes, "answer_bytes", 1}})
-    require(bytes >= least,
-            std::string{"gather."} + name + " must be at least " + std::to_string(least) + ": nothing could ever pass");
-  require(config.gather.lot_bytes <= limits.proposal_bytes,
-          "gather.lot_bytes (" + std::to_string(config.gather.lot_bytes)
-              + ") must be at most options.limits.proposal_bytes (" + std::to_string(limits.proposal_bytes)
-              + "): a full batch would always be refused");
-}
-
-tls::shared_credentials credentials_of(const node_config& config) {
-  return load_credentials(config.certificates, config.tls, config.cluster, config.id);
-}
-
-/// Sets the level and version that the node supports, and those that it wants. `machine` may be null.
-/// The interface itself needs the level `least`, whatever the program names.
-void set_levels(node_options& options, const node_config& config, const state_machine* machine,
-                const sharding::setup* shards, feature_level least) {
-  const auto of_machine = machine != nullptr ? machine->highest_program_version() : program_version{1};
-  const auto known = shards != nullptr ? shards->factory->highest_program_version() : of_machine;
-  require(known >= of_machine, "the shard_factory must know the state machine's highest program version");
-  const auto version = std::min(known, config.max_program_version);
-  require(version >= 1, "max_program_version and highest_program_version must be at least 1");
-  const bool has_monitors = machine != nullptr && version == known && typed_parts::has_monitors(*machine);
-  const bool is_named = config.max_feature_level != 0;
-  const auto most = is_named ? std::max(config.max_feature_level, least) : highest_feature_level;
-  auto needed = least;
-  const auto need = [&](feature_level level, const std::string& who_needs) {
-    require(most >= level,
-            who_needs + " feature level " + std::to_string(level) + "; raise max_feature_level, or leave it out");
-    needed = std::max(needed, level);
-  };
-  if (config.options.times.read_lease != duration::zero())
-    need(feature::read_leases, "options.times.read_lease needs");
-  if (version > 1 || has_monitors)
-    need(feature::program_versions, "program versions and monitors need");
-  options.holds_level = version < known;
-  options.max_feature_level = with_version(most, version);
-  options.wanted_feature_level = with_version(is_named && !options.holds_level ? most : needed, version);
-}
-
-/// Chance enters here, and nowhere below.
-node_options options_of(const node_config& config, const state_machine* machine, const sharding::setup* shards,
-                        bool is_replicated_actor) {
-  require_sound(config);
-  check_client_access(config, is_replicated_actor);
-  std::random_device dice;
-  node_options options;
-  options.cluster = config.cluster;
-  options.self = config.id;
-  for (const auto& [id, address] : config.peers)
-    options.peers.emplace(id, parse_address("peers: " + std::to_string(id.value()), address));
-  if (!config.listen.empty())
-    options.listen = parse_address("listen", config.listen);
-  options.ticket = parse_ticket(config.ticket);
-  options.insecure = config.insecure;
-  options.tls = config.tls;
-  options.credentials = credentials_of(config);
-  options.data_directory = config.data_directory;
-  options.segment_bytes = config.segment_bytes;
-  if (config.applier == applier_mode::thread)
-    options.where.applier = placement::detached;
-  options.peer = config.options;
-  options.peer.seed = std::uint64_t{dice()} << 32 | dice();
-  options.fresh_uuid = draw_uuid(dice);
-  options.is_embedded = true;
-  const bool is_plain = shards == nullptr && !is_replicated_actor;
-  set_levels(options, config, machine, shards, is_plain ? 1 : feature::node_sessions);
-  if (!options.peer.wall_clock && (machine != nullptr || shards != nullptr)) { // A durable peer has no timers.
-    options.peer.wall_clock = system_time;
-    options.keeps_elapsed_time = is_plain; // Before release 0.9, only the others had this default.
-  }
-  if (shards != nullptr) {
-    options.shards = *shards;
-    options.shards->gather = config.gather;
-    // Other shards may have other messages, so a tag that shard 0 lacks is no reason.
-    if (const auto typed = std::dynamic_pointer_cast<const typed_parts::typed_machine>(shards->factory->make(0)))
-      options.shards->why_refused = [typed](std::string_view command) {
-        return typed->find_loss(typed_parts::split_tag(command), typed_parts::tag_kind::logged);
-      };
-  }
-  return options;
+/// Returns what makes the node sharded, if `shards` is not null.
+std::shared_ptr<node_extension> extension_for(const node_config& config, const sharding::setup* shards) {
+  if (shards == nullptr)
+    return std::make_shared<node_extension>();
+  auto setup = *shards;
+  setup.gather = config.gather;
+  // Other shards may have other messages, so a tag that shard 0 lacks is no reason.
+  if (const auto typed = std::dynamic_pointer_cast<const typed_parts::typed_machine>(setup.factory->make(0)))
+    setup.why_refused = [typed](std::string_view command) {
+      return typed->find_loss(typed_parts::split_tag(command), typed_parts::tag_kind::logged);
+    };
+  return make_shard_extension(std::move(setup));
 }
 
 /// Returns what the keeper of a host needs for the peer of a state machine.
@@ -252,7 +68,7 @@ groups::open_group program_on_host(const node_config& config, group_id id, std::
     throw std::invalid_argument{"node: the state machine has a state on disk, which a group_host cannot move or delete "
                                 "with its group; keep the state in memory, or take a node of its own"};
   node_options levels;
-  set_levels(levels, config, machine.get(), nullptr, groups::first_host_level);
+  set_levels(levels, config, {machine.get()}, groups::first_host_level);
   auto options = config.options;
   options.wall_clock = options.wall_clock ? options.wall_clock : system_time;
   return {id, std::move(options), std::move(machine), levels.wanted_feature_level};
@@ -286,62 +102,6 @@ struct own_system {
 
 } // namespace
 
-node_config node_config::of(std::uint64_t id, std::string directory, const std::vector<std::string>& addresses) {
-  node_config config{.id = peer_id{id}, .peers = {}, .data_directory = std::move(directory)};
-  for (const auto& address : addresses)
-    config.peers.emplace(peer_id{config.peers.size() + 1}, address);
-  return config;
-}
-
-node_config for_start(node_config config) try {
-  config = with_working_limits(with_ticket(std::move(config)));
-  auto& [certificate, key, ca, crl] = config.certificates;
-  for (auto* path : {&config.data_directory, &certificate, &key, &ca, &crl})
-    if (!path->empty())
-      *path = std::filesystem::absolute(*path).string();
-  return config;
-} catch (...) {
-  rethrow_renamed();
-}
-
-log_label label_of(const node_config& config) {
-  return node_label(name_without_shards(config.cluster), config.id);
-}
-
-node_options checked_options(const node_config& config) {
-  return options_of(config, nullptr, nullptr, false);
-}
-
-node_end_handler end_handler_of(const node_config& config) {
-  return [then = config.on_end ? config.on_end : end_process(label_of(config))](node_end end) {
-    end.words = with_library_names(std::move(end.words));
-    ::on_exit([](int code, void*) { own_exit_code = code; }, nullptr); // It runs before the static destructors.
-    is_in_on_end = true;
-    then(end);
-    is_in_on_end = false;
-  };
-}
-
-void finish_exit_in_on_end() {
-  if (!is_in_on_end || !own_exit_code)
-    return;
-  std::fflush(nullptr);
-  std::_Exit(*own_exit_code);
-}
-
-void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer,
-                        const caf::actor& clients) try {
-  if (const auto loaded = credentials_of(config)) {
-    caf::anon_send(acceptor, credentials_reloaded{loaded});
-    if (clients)
-      caf::anon_send(clients, credentials_reloaded{loaded});
-    if (observer != nullptr)
-      observer->renew(loaded);
-  }
-} catch (...) {
-  rethrow_renamed();
-}
-
 /// Members end in the reverse order: first the node, last what its actors use.
 struct node::inside {
   std::unique_ptr<file_system> files = real_file_system();
@@ -370,12 +130,15 @@ struct node::inside {
   inside(caf::actor_system* given, const node_config& config, const std::shared_ptr<state_machine>& machine,
          const typed_parts::typed_interface* typed, const sharding::setup* sharded) try
       : system{given ? *given : own.emplace().system}, has_agenda{machine && machine->effects_and_timers() != nullptr},
-        observer{config.http ? config.http(config) : nullptr},
-        running{std::in_place, system, *files, options_of(config, machine.get(), sharded, typed != nullptr), machine,
-                end_handler_of(config)},
-        peer{running->peer()}, whole{running->whole()}, bound{to_string(running->bound())},
-        acceptor{running->acceptor()}, shards{running->shards()}, shard_count{shards_in_name(config.cluster)},
+        observer{config.http ? config.http(config) : nullptr}, shard_count{shards_in_name(config.cluster)},
         started_with{config} {
+    auto options = checked_options(config, {machine.get(), sharded ? sharded->factory.get() : nullptr, typed != nullptr});
+    running.emplace(system, *files, std::move(options), machine, end_handler_of(config), extension_for(config, sharded));
+    peer = running->peer();
+    whole = running->whole();
+    bound = to_string(running->bound());
+    acceptor = running->acceptor();
+    shards = shards_of(*running);
     client_sockets sockets{config.clients};
     open_port(describe_program(machine, {config.id, running->start_id()}, config.options, typed));
     clients = caf::actor_cast<caf::actor>(sockets.serve(system, config, running->credentials(), port));
@@ -586,22 +349,13 @@ log_index node::snapshot() {
 log_index node::backup(const std::string& path) {
   inside_->require_unsharded();
   if (inside_->keeper)
-    refuse_backup_on_host();
+    throw std::runtime_error{no_backup_on_host};
   return back_up_now(inside_->peer, *inside_->files, inside_->started_with.data_directory, path);
 }
 
 log_index node::restore(const std::string& path, const std::map<peer_id, std::string>& directories,
                         const std::string& cluster, const state_machine* program) try {
   return restore_node_backup(*real_file_system(), path, directories, cluster, program);
-} catch (...) {
-  rethrow_renamed();
-}
-
-log_index node::adopt_state(const node_config& config, state_machine& machine) try {
-  require(config.peers.size() == 1 && config.ticket.empty(),
-          "adopt_state makes a cluster of one; name only this node in peers, and give no ticket");
-  require_sound(with_working_limits(config));
-  return found_on_state(*real_file_system(), config, machine);
 } catch (...) {
   rethrow_renamed();
 }

@@ -12,6 +12,9 @@
 
 namespace troupe {
 
+inline constexpr auto no_backup_on_host =
+    "a group on a group_host has no backup, since no restore could found it; export its state with reads";
+
 /// Returns the snapshot's index once it is durable. Throws `std::runtime_error`.
 log_index snapshot_now(const peer_actor& peer);
 

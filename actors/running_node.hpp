@@ -3,10 +3,10 @@
 #pragma once
 
 #include "actors/founding/founder.hpp"
-#include "actors/groups/host_node.hpp"
+#include "actors/identity_keeper.hpp"
 #include "actors/link/acceptor.hpp"
 #include "actors/node.hpp"
-#include "actors/shards/shard_actor.hpp"
+#include "actors/node_extension.hpp"
 #include "persistence/data_directory.hpp"
 #include "persistence/log_storage.hpp"
 #include "troupe/node.hpp"
@@ -56,13 +56,9 @@ struct node_options {
   bool holds_level = false;
   bool keeps_elapsed_time = false; ///< See `log_clock::keep_elapsed_time`.
   bool is_embedded = false;        ///< The node is a program's own, and not the server.
-  /// Makes the node sharded. `cluster` must then be a `name_with_shards`, and `max_feature_level` at least 2.
-  std::optional<sharding::setup> shards;
   /// Receives the commands in place of a state machine. The peer may then stop before its node.
   caf::actor service;
   bool takes_batches = false; ///< `service` is a `batch_service_actor`, and otherwise a `service_actor`.
-  /// Makes the node a host of groups, without a state machine or a service. `cluster` must end with `groups_suffix`.
-  bool hosts_groups = false;
 };
 
 /// Reads the files, and checks that the other nodes would take them for this node's. Null if there are none and `tls`
@@ -70,23 +66,26 @@ struct node_options {
 [[nodiscard]] tls::shared_credentials load_credentials(const tls_files& files, tls_mode tls, const std::string& cluster,
                                                        peer_id self);
 
+/// Logs the damage that the recovery of a log has met, and has repaired or skipped.
+void log_damage(peer_id self, const recovery_report& report);
+
 class running_node {
 public:
   /// Opens the data directory, recovers, spawns all actors, listens, and begins; with a new disk, as soon as the
   /// cluster is founded. Throws `storage_error`, `io_error` or `listen_error`; then nothing is left running. `system`
   /// must have I/O (`node_system_config`), and like `files` must outlive this.
   running_node(caf::actor_system& system, file_system& files, node_options options,
-               std::shared_ptr<state_machine> machine, node_end_handler on_end);
+               std::shared_ptr<state_machine> machine, node_end_handler on_end,
+               std::shared_ptr<node_extension> extension = std::make_shared<node_extension>());
   ~running_node();
 
   running_node(const running_node&) = delete;
   running_node& operator=(const running_node&) = delete;
 
   [[nodiscard]] const peer_actor& peer() const { return troupe_.peer; }
-  /// Describes the whole node and changes its members, sharded or not.
-  [[nodiscard]] node_actor whole() const;
-  /// Null unless the node hosts groups.
-  [[nodiscard]] caf::actor group_keeper() const { return host_ ? host_->keeper() : caf::actor{}; }
+  /// Describes the whole node and changes its members, with what its extension adds.
+  [[nodiscard]] node_actor whole() const { return extension_->whole(troupe_.peer); }
+  [[nodiscard]] const node_extension& extension() const { return *extension_; }
   /// Where peers' links are accepted.
   [[nodiscard]] const endpoint& bound() const { return bound_; }
 
@@ -94,8 +93,6 @@ public:
   [[nodiscard]] std::uint64_t start_id() const { return directory_->start_ids().front(); }
   /// Returns the identity of the data directory.
   [[nodiscard]] uuid disk() const { return directory_->uuid(); }
-  /// Null unless the node is sharded.
-  [[nodiscard]] sharding::shard_handle shards() const { return shards_ ? shards_->handle() : sharding::shard_handle{}; }
 
   /// Returns those of the start. Null if TLS is off.
   [[nodiscard]] const tls::shared_credentials& credentials() const { return credentials_; }
@@ -115,20 +112,18 @@ private:
   void open(file_system& files, node_options options, std::shared_ptr<state_machine> machine,
             const node_end_handler& handler);
   [[nodiscard]] membership open_directory(file_system& files, node_options& options);
-  [[nodiscard]] link_receiver inbox() const;
+  void listen(const link_options& link, const std::map<peer_id, endpoint>& listed);
   void found(const link_identity& me, const std::map<peer_id, endpoint>& members, const node_end_handler& on_end,
              const std::string& obstacle);
 
   caf::actor_system& system_;
   tls::shared_credentials credentials_;
+  std::shared_ptr<node_extension> extension_;
   std::shared_ptr<data_directory> directory_;
   peer_troupe troupe_;
-  std::optional<sharding::shard_node> shards_;
-  std::optional<groups::host_node> host_;
   std::map<peer_id, dialer_actor> dialers_;
   acceptor_actor acceptor_;
-  link_listener keeper_; ///< The guard of `guarded_keeper_`, which passes all messages on.
-  caf::actor guarded_keeper_;
+  identity_actors identity_;
   founder_actor founder_; ///< Empty if the cluster was founded before this start.
   caf::actor guard_;
   endpoint bound_;

@@ -3,8 +3,11 @@
 
 # One archive of the floors that users' programs link: all below stage/ and app/.
 add_library(troupe_library STATIC)
-foreach(floor messages persistence conformance cores client actors)
+foreach(floor messages persistence conformance peer_cores cores client peer actors)
   target_sources(troupe_library PRIVATE $<TARGET_OBJECTS:troupe_${floor}>)
+  if(TARGET troupe_${floor}_setup)
+    target_sources(troupe_library PRIVATE $<TARGET_OBJECTS:troupe_${floor}_setup>)
+  endif()
 endforeach()
 set_target_properties(troupe_library PROPERTIES OUTPUT_NAME troupe EXPORT_NAME troupe LINKER_LANGUAGE CXX)
 target_include_directories(troupe_library SYSTEM INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>)

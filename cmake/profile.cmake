@@ -19,7 +19,7 @@ foreach(part client stage app_workloads app_cli)
   troupe_cold(troupe_${part})
 endforeach()
 
-set(profiled messages persistence cores actors app app_protocol app_kv app_users app_commands app_store app_node
+set(profiled messages persistence peer_cores cores peer actors app app_protocol app_kv app_users app_commands app_store app_node
              app_scripts app_connection app_server)
 list(TRANSFORM profiled PREPEND troupe_)
 foreach(target troupe ${profiled})

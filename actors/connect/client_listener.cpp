@@ -153,33 +153,6 @@ private:
 
 } // namespace
 
-void check_client_access(const node_config& config, bool is_replicated_actor) {
-  const auto require = [](bool holds, const std::string& words) {
-    if (!holds)
-      throw std::invalid_argument{"node_config: clients" + words};
-  };
-  const auto& [listen, certificates, max_connections] = config.clients;
-  require(!listen.empty() || certificates.empty(), ".certificates are given, but clients.listen is empty");
-  if (listen.empty())
-    return;
-  require(is_replicated_actor, " is only for a replicated actor that is on no group_host");
-  const auto where = parse_endpoint(listen);
-  if (!where)
-    return require(false, ".listen: \"" + without_password(listen) + "\" is no address; HOST:PORT or [V6]:PORT is");
-  require(max_connections > 0, ".max_connections must be at least 1");
-  require(certificates.empty() || config.tls != tls_mode::off,
-          ".certificates need node_config::tls and node_config::certificates");
-  require(!certificates.empty() || config.tls != tls_mode::require,
-          ".certificates is empty, so no client could connect. Name the client certificates that troupe cert makes");
-  for (const auto& name : certificates)
-    require(!name.empty() && !name.contains('/'),
-            ".certificates has \"" + name + "\"; give each certificate's NAME, as in troupe://CLUSTER/client/NAME");
-  if (!is_loopback(*where) && !config.insecure && config.tls != tls_mode::require)
-    throw listen_error{"refusing to listen for clients on " + listen
-                       + ": other machines can reach this address, and could run every command; listen on a loopback "
-                         "address, require TLS, or set config.insecure if the network itself keeps strangers out"};
-}
-
 client_sockets::client_sockets(const client_access& access) {
   const auto where = parse_endpoint(access.listen);
   if (!where)

@@ -13,9 +13,6 @@ struct ask_client_counts {};
 using client_listener_actor = client_outlet::extend<reacts_to<link_due>, reacts_to<credentials_reloaded>,
                                                     replies_to<ask_client_counts>::with<client_counts>>;
 
-/// Throws `std::invalid_argument` or `listen_error` unless a node with `config` may serve its `clients`.
-void check_client_access(const node_config& config, bool is_replicated_actor);
-
 /// The sockets for a node's clients, until its listener takes them over.
 class client_sockets {
 public:

@@ -5,7 +5,7 @@
 #include "actors/loop/event_loop.hpp"
 #include "actors/peer/handles.hpp"
 #include "actors/peer/policies/handover_wait.hpp"
-#include "actors/running_node.hpp"
+#include "actors/shard_extension.hpp"
 #include "app/cli/members/joining.hpp"
 #include "app/cli/node/join_mark.hpp"
 #include "app/cli/node/node_log.hpp"
@@ -368,22 +368,23 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
       {.log = log_for_script, .processor_time = scripts::thread_processor_time, .is_sharded = settings.is_sharded},
       settings.has_memory_backstop ? &resp::memory_before : nullptr,
       &resp::trim_heap_in_slices};
+  auto extension = std::make_shared<node_extension>();
   if (settings.is_sharded)
-    options.shards = sharding::setup{{.shards = shard_count,
-                                      .replicas = static_cast<std::uint32_t>(settings.replicas),
-                                      .zone = settings.zone,
-                                      .repair_after = settings.repair_after},
-                                     stores.shards(),
-                                     settings.gather};
+    extension = make_shard_extension({{.shards = shard_count,
+                                       .replicas = static_cast<std::uint32_t>(settings.replicas),
+                                       .zone = settings.zone,
+                                       .repair_after = settings.repair_after},
+                                      stores.shards(),
+                                      settings.gather});
   const auto on_end = [format = settings.logs_as](const node_end& end) { end_node(end, format); };
   const join_mark mark{*files, settings};
-  running_node node{system, *files, options, stores.root(), on_end};
+  running_node node{system, *files, options, stores.root(), on_end, extension};
   mark.store();
   auto for_clients = gateway_options_of(settings, max_clients);
   for_clients.credentials = options.credentials;
   for_clients.http_address = web ? to_string(web->bound()) : "";
   for_clients.links = node.acceptor();
-  for_clients.shards = node.shards();
+  for_clients.shards = shards_of(node);
   for_clients.home = {settings.id.value(), options.peer.seed};
   for_clients.disk = node.disk();
   stored_limit limit{*files, options.data_directory, settings.max_memory};
@@ -430,7 +431,7 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   if (is_removed) {
     node.stop(); // No leader will come for the commands that wait: they are refused now.
   } else {
-    hand_over_groups(system, node.shards(), options.peer.times.election_timeout_max, wait);
+    hand_over_groups(system, shards_of(node), options.peer.times.election_timeout_max, wait);
     hand_over_leadership(system, node.peer(), options.peer.times.election_timeout_max, wait);
   }
   part_from_clients(system, listening.gateway, node.whole(), wait);

@@ -1,5 +1,6 @@
 #include "app/http/embedded_admin.hpp"
 
+#include "actors/groups/messages.hpp"
 #include "actors/loop/calling_thread.hpp"
 #include "actors/node_calls.hpp"
 #include "actors/node_snapshots.hpp"
@@ -179,7 +180,7 @@ private:
 } // namespace
 
 admin_handler admin_handler_of(const running_node& node, node_config config, group_transferrer groups) {
-  return embedded_admin{node.peer(), node.whole(), node.shards(), std::move(groups), std::move(config)};
+  return embedded_admin{node.peer(), node.whole(), shards_of(node), std::move(groups), std::move(config)};
 }
 
 } // namespace troupe::http

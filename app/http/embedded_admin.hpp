@@ -2,7 +2,7 @@
 /// Executes an operator's calls (admin.hpp) at an embedded node.
 #pragma once
 
-#include "actors/running_node.hpp"
+#include "actors/shard_extension.hpp"
 #include "app/http/admin.hpp"
 
 namespace troupe::http {

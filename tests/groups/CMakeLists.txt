@@ -1,6 +1,6 @@
 add_executable(group_hosts group_hosts.cpp)
 target_link_libraries(group_hosts PRIVATE troupe_actors troupe_app_reporting)
-target_precompile_headers(group_hosts REUSE_FROM troupe_actors)
+target_precompile_headers(group_hosts REUSE_FROM troupe_peer)
 troupe_cold(group_hosts)
 add_dependencies(group_hosts rooms)
 troupe_suite_needs(groups group_hosts rooms troupe)

@@ -1,6 +1,6 @@
 add_executable(sums sums.cpp)
 target_link_libraries(sums PRIVATE troupe_actors CAF::io)
-target_precompile_headers(sums REUSE_FROM troupe_actors)
+target_precompile_headers(sums REUSE_FROM troupe_peer)
 troupe_suite_needs(library sums)
 troupe_python_tests("Remote handles" library handles_test.py Sums)
 troupe_python_tests("Remote handles" library connections_test.py Connections)
