@@ -113,8 +113,8 @@ void require_sound(const node_config& config) {
   constexpr auto most_segment = std::size_t{1} << 30;
   require_setting(config.segment_bytes >= least_segment && config.segment_bytes <= most_segment,
           "segment_bytes (" + std::to_string(config.segment_bytes) + ") must be from 4 KiB to 1 GiB");
-  if (const auto words = validate(config.options); !words.empty())
-    throw std::invalid_argument{"node_config: options: " + words};
+  if (const auto sound = validate(config.options); !sound)
+    throw std::invalid_argument{"node_config: options: " + sound.error()};
   const auto& limits = config.options.limits;
   require_setting(limits.request_bytes <= largest_message_bytes, "options.limits.request_bytes must be from 1 to 32 MiB");
   require_setting(limits.proposal_bytes <= largest_message_bytes, "options.limits.proposal_bytes must be from 1 to 32 MiB");

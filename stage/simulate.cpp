@@ -55,9 +55,9 @@ public:
     if (options.plan_file.empty())
       return;
     auto plan = read_faults(options.plan_file);
-    if (const auto* words = std::get_if<std::string>(&plan))
-      refuse("plan_file: " + *words);
-    plan_ = std::get<fault_plan>(std::move(plan));
+    if (!plan)
+      refuse("plan_file: " + plan.error());
+    plan_ = *std::move(plan);
   }
 
   [[nodiscard]] run_options run_of(std::uint64_t seed) const {

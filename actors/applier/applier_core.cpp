@@ -8,7 +8,6 @@
 #include "messages/long_answers.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
-#include "messages/wire.hpp"
 
 #include <functional>
 #include <iterator>
@@ -19,13 +18,6 @@ namespace troupe {
 namespace {
 
 constexpr auto time_slice = std::chrono::milliseconds{5};
-
-answer_list answer_with(log_index index) {
-  answer_list one;
-  wire_writer{one.bytes}.put(index.value());
-  one.end_answer();
-  return one;
-}
 
 } // namespace
 
@@ -47,13 +39,6 @@ void applier_core::report_progress(duration limit) {
   reports_progress_ = true;
   if (!service_)
     command_calls_ = query_calls_ = call_size{limit};
-}
-
-// The search begins at the newest work, so that it passes each item of a long queue only once.
-template <class... Kinds>
-bool applier_core::has_waiting() const {
-  return std::any_of(work_.rbegin(), work_.rend(),
-                     [](const work& each) { return (std::holds_alternative<Kinds>(each) || ...); });
 }
 
 void applier_core::handle(apply_entries request) {
@@ -112,6 +97,10 @@ void applier_core::advance(applier_probe) {
 void applier_core::fail(std::string why) {
   out_.failure = std::move(why);
   waits_for_ = wait::shutdown;
+}
+
+void applier_core::fail_to_read(const entry_view& entry, const char* what) {
+  fail("entry " + text(entry.index) + " holds " + what + " that this program cannot read. Run a newer release");
 }
 
 // A client gets its answer here: the entry is committed, and now applied.
@@ -285,14 +274,14 @@ void applier_core::note_mark(const entry_view& entry) {
   if (const auto last = decode_request_name(entry.content))
     sessions_.mark(*last, batch_of(entry).term());
   else
-    fail("entry " + text(entry.index) + " holds a mark that this program cannot read. Run a newer release");
+    fail_to_read(entry, "a mark");
 }
 
 void applier_core::open_header(const entry_view& entry) {
   if (const auto header = decode_session_header(entry.content))
     sessions_.open(*header, batch_of(entry).term());
   else
-    fail("entry " + text(entry.index) + " holds a session that this program cannot read. Run a newer release");
+    fail_to_read(entry, "a session");
 }
 
 void applier_core::acknowledge_effects(const entry_view& entry) {
@@ -321,8 +310,7 @@ void applier_core::report_effects() {
 void applier_core::raise_level(const entry_view& entry) {
   const auto level = decode_level(entry.content);
   if (!level)
-    return fail("entry " + text(entry.index)
-                + " holds a feature level that this program cannot read. Run a newer release");
+    return fail_to_read(entry, "a feature level");
   if (!covers(supported_, *level))
     return fail("entry " + text(entry.index) + ' ' + unsupported_level(*level, supported_));
   const auto before = std::exchange(level_, higher_of(level_, *level));
@@ -332,8 +320,7 @@ void applier_core::raise_level(const entry_view& entry) {
 void applier_core::set_time_back(const entry_view& entry) {
   const auto offset = decode_time_offset(entry.content);
   if (!offset)
-    return fail("entry " + text(entry.index)
-                + " holds a time offset that this program cannot read. Run a newer release");
+    return fail_to_read(entry, "a time offset");
   if (*offset > machine_->time_offset().value_or(*offset))
     machine_->set_time_back(place_of(entry), *offset);
 }
@@ -341,7 +328,7 @@ void applier_core::set_time_back(const entry_view& entry) {
 void applier_core::set_offset(const entry_view& entry) {
   const auto value = decode_offset(entry.content);
   if (!value) {
-    fail("entry " + text(entry.index) + " holds an offset that this program cannot read. Run a newer release");
+    fail_to_read(entry, "an offset");
   } else if (entry.kind == entry_kind::clock_offset) {
     offsets_.clock = offsets_.clock.value_or(*value);
   } else {
@@ -414,254 +401,6 @@ std::shared_ptr<const agenda_report> applier_core::report_agenda() const {
                                                        {all.begin(), end},
                                                        agenda_->monitors().shortest_silences(),
                                                        agenda_->monitors().take_session_changes()});
-}
-
-// -- queries ---------------------------------------------------------------------------------------------------------
-
-// A read waits until its index is applied: those entries may still be coming from the disk.
-void applier_core::handle(answer_queries request) {
-  if (request.at <= applied_ || TROUPE_MUTANT(reads_before_apply)
-      || (request.is_barrier && TROUPE_MUTANT(barrier_before_delivery))) {
-    if (request.is_barrier)
-      return out_.replies.push_back({std::move(request.who), answer_with(service_ ? service_->handled() : applied_)});
-    if (!has_waiting<queries, answer_queries>())
-      query_calls_.note_arrival(now_);
-    if (agenda_ != nullptr)
-      work_.emplace_back(std::move(request));
-    else
-      work_.emplace_back(queries{std::move(request.block), std::move(request.who)});
-  } else if (held_.is_full()) {
-    out_.replies.push_back({request.who, refusal::busy});
-  } else {
-    wake_at(request.who.deadline);
-    held_.add(std::move(request));
-  }
-}
-
-bool applier_core::is_about_to_apply(log_index index) const {
-  return waits_for_ == wait::time_slice && std::ranges::any_of(work_, [index](const work& each) {
-           return std::holds_alternative<entries>(each) && std::get<entries>(each).last() >= index;
-         });
-}
-
-// Each read ends by its deadline, whatever the applier waits for. Only its own long work, such as a script, is excused.
-void applier_core::handle(held_due) {
-  const auto is_near = [this](log_index index) { return is_about_to_apply(index); };
-  out_.held_due_at = held_.refuse_overdue(now_, is_near, out_.replies);
-  is_held_timer_set_ = out_.held_due_at.has_value();
-  drop_old_fork();
-}
-
-void applier_core::wake_at(instant due) {
-  if (!std::exchange(is_held_timer_set_, true))
-    out_.held_due_at = due;
-}
-
-// A read must not show what a due timer would have ended. The leader appends an entry for that timer.
-void applier_core::advance(answer_queries& request) {
-  auto next = std::move(request);
-  work_.pop_front();
-  if (const auto due = agenda_->next_due(); due && *due <= next.log_time && !TROUPE_MUTANT(read_overtakes_timer)) {
-    next.at = applied_.next();
-    handle(std::move(next));
-  } else {
-    work_.emplace_front(queries{std::move(next.block), std::move(next.who)});
-  }
-}
-
-// A refusal ends the rest of its batch. No other cause makes a query `uncertain`, so the sender knows which one threw.
-void applier_core::advance(queries& batch) {
-  if (query_grace_ && now_ - *query_grace_ > batch.deadline())
-    return abandon_front(refusal::not_ready);
-  auto& state = TROUPE_MUTANT(reads_speculative_state) && speculative_ ? speculative_->fork() : *machine_;
-  auto portion = batch.advance(state, query_calls_.next());
-  called_with_ = portion.answers.count();
-  if (!batch.thrown() || portion.answers.count() > 0)
-    answer(std::move(portion));
-  if (batch.thrown()) {
-    out_.thrown = batch.thrown();
-    out_.replies.push_back({batch.unanswered(), refusal::uncertain});
-  }
-  if (batch.is_done())
-    work_.pop_front();
-}
-
-// Visits come regularly. So they also measure the state, which would cost too much after each entry.
-void applier_core::advance(visit_machines& request) {
-  constexpr std::uint64_t least_change_bytes = std::uint64_t{1} << 20;
-  request.visitor->applied_index = applied_.value();
-  request.visitor->dropped_parts += drops_.queue().size();
-  request.visitor->visit(*machine_);
-  const auto bytes = machine_->measure_state().bytes;
-  const auto change = std::max(bytes, state_bytes_) - std::min(bytes, state_bytes_);
-  if (applied_ > resumed() && change >= least_change_bytes) {
-    auto report = report_applied(0);
-    report.state_bytes = state_bytes_ = bytes;
-    out_.to_peer.emplace_back(std::move(report));
-  }
-  out_.visits.push_back(std::move(request));
-  work_.pop_front();
-}
-
-// -- requests --------------------------------------------------------------------------------------------------------
-
-// Each call does one step that may take long, so that the next one knows the time.
-void applier_core::advance(evaluation_workload& block) {
-  const auto& asked = block.asked;
-  if (!std::exchange(block.has_fork, true)) {
-    if (speculative_
-        && (speculative_->ends_at() <= now_
-            || (speculative_->epoch() != asked.epoch && !TROUPE_MUTANT(fork_outlives_term))))
-      speculative_.reset();
-    if (!speculative_)
-      speculative_.emplace(
-          *machine_, speculative_state::origin{std::max(applied_, resumed()), level_, sessions_, pieces_, asked.epoch},
-          now_);
-    speculative_->add(asked.uncommitted);
-  } else if (!block.began_at) {
-    if (speculative_->catch_up(now_))
-      return;
-    if (speculative_->is_costly()) { // The peer asks again once the log is applied. A new fork is then up to date.
-      speculative_.reset();
-      out_.to_peer.emplace_back(entries_evaluated{.block = {}, .is_early = true});
-      return work_.pop_front();
-    }
-    speculation_.note_block(speculative_->setup_time(), now_);
-    if (speculation_.is_dense())
-      speculative_->prolong(now_);
-    keeps_fork_ = speculation_.keeps_fork(machine_->measure_state().bytes);
-    block.began_at = now_;
-    out_.to_peer.emplace_back(evaluation_begun{});
-  } else if (!block.advance(*speculative_, now_)) {
-    speculation_.note_request();
-  } else {
-    out_.to_peer.emplace_back(entries_evaluated{block.done.take(), std::move(block.more), block.is_early});
-    speculation_.note_large_copy(speculative_->large_copy_bytes());
-    work_.pop_front();
-    if (speculative_->is_spoiled() || speculative_->is_costly())
-      speculative_.reset();
-    drop_old_fork();
-  }
-}
-
-// A speculative state keeps replaced values in memory, so it must also end while no entries come.
-void applier_core::drop_old_fork() {
-  const auto* block = work_.empty() ? nullptr : std::get_if<evaluation_workload>(&work_.front());
-  if (!speculative_ || (block != nullptr && block->has_fork))
-    return;
-  speculative_->ends_at() <= now_ ? speculative_.reset() : wake_at(speculative_->ends_at());
-}
-
-// -- snapshots -------------------------------------------------------------------------------------------------------
-
-void applier_core::handle(load_snapshot request) {
-  tags_.set_goal({});
-  work_.emplace_back(request);
-}
-
-// The work at the front may be half done, so it keeps its place.
-void applier_core::handle(take_state_view request) {
-  if (!request.is_urgent || work_.empty())
-    return static_cast<void>(work_.emplace_back(request));
-  auto begun = std::move(work_.front());
-  work_.pop_front();
-  work_.emplace_front(request);
-  work_.push_front(std::move(begun));
-}
-
-// A snapshot lets the log be compacted. So a state on disk must be durable before a snapshot omits it.
-void applier_core::advance(take_state_view request) {
-  state_view_taken taken{group_, {}, nullptr};
-  // The peer asks again later if the state is ahead of the log, or between the pieces of a command.
-  if (applied_ >= resumed() && (pieces_.empty() || TROUPE_MUTANT(snapshot_between_pieces))) {
-    if (on_disk_)
-      store_checkpoint(true);
-    taken = {group_,
-             TROUPE_MUTANT(snapshot_index_off_by_one) ? applied_.before() : applied_,
-             views_.guard_snapshot(request.omits_state ? view_of({}) : machine_->save()),
-             level_,
-             sessions_,
-             agenda_ != nullptr ? agenda_->encode() : "",
-             request.omits_state,
-             machine_->saved_layout(version_in(level_)),
-             offsets_};
-  }
-  out_.to_peer.emplace_back(std::move(taken));
-  work_.pop_front();
-}
-
-// The disk worker builds the state. All work after it waits, so nothing sees a state that was cleared for it.
-void applier_core::advance(const load_snapshot& request) {
-  speculative_.reset();
-  if (on_disk_ && request.what.at.index <= resumed())
-    return finish_front();
-  if (on_disk_) // A load may replace the files, and their checkpoint.
-    on_disk_->announce_move(request.what.at.index);
-  if (!built_.state) {
-    if (skip_to_newest_snapshot())
-      return;
-    if (views_.clear_for_snapshot(*machine_))
-      return;
-    waits_for_ = wait::snapshot;
-    out_.build = {group_, request.what, machine_};
-    return;
-  }
-  auto loaded = load_agenda(std::exchange(built_.agenda, {}), built_.offsets.id_floor, agenda_ != nullptr);
-  if (!TROUPE_MUTANT(ignores_failed_restore))
-    built_.state->take_place();
-  if (agenda_ != nullptr)
-    *agenda_ = std::move(loaded);
-  if (watched_ && !TROUPE_MUTANT(watch_ignores_snapshot))
-    watched_->skip_to(agenda_->last_effect());
-  out_.old_state = std::exchange(built_.state, nullptr);
-  level_ = built_.level;
-  sessions_ = std::move(built_.sessions);
-  offsets_ = built_.offsets;
-  if (machine_->measure_state().bytes > 0) // The log after the snapshot may delete it all before the next visit.
-    state_bytes_ = request.what.size_bytes;
-  pieces_ = {};
-  hashes_.forget();
-  tags_.note_new_state();
-  if (service_)
-    return deliver(service_->take_snapshot(request.what.at));
-  finish_front();
-}
-
-// The snapshot may have been deleted meanwhile. A later snapshot then replaces it.
-void applier_core::handle(state_built built) {
-  if (built.is_part)
-    return receive_part(std::move(built.state));
-  waits_for_ = wait::nothing;
-  if (!covers(supported_, built.level))
-    fail("the snapshot " + unsupported_level(built.level, supported_));
-  else if (built.trouble.empty())
-    built_ = std::move(built);
-  else if (!skip_to_newest_snapshot())
-    fail("state machine: " + built.trouble);
-}
-
-void applier_core::receive_part(std::shared_ptr<built_state> part) {
-  part->take_place();
-  out_.old_state = std::move(part);
-  if (waits_for_ == wait::part)
-    waits_for_ = wait::nothing;
-}
-
-// Visits move behind that snapshot, because the state may be cleared already.
-bool applier_core::skip_to_newest_snapshot() {
-  const auto is_snapshot = [](const work& each) { return std::holds_alternative<load_snapshot>(each); };
-  const auto before = work_.rend() - std::find_if(work_.rbegin(), work_.rend(), is_snapshot) - 1;
-  std::vector<visit_machines> visits;
-  for (auto left = before; left > 0; --left)
-    if (auto* visit = std::get_if<visit_machines>(&work_.front())) {
-      visits.push_back(std::move(*visit));
-      work_.pop_front();
-    } else {
-      abandon_front(refusal::not_ready);
-    }
-  for (; !visits.empty(); visits.pop_back())
-    work_.emplace(work_.begin() + 1, std::move(visits.back()));
-  return before > 0;
 }
 
 // The commands are committed, but their clients will get no results.

@@ -145,9 +145,12 @@ private:
   void advance(visit_machines& request);
   void advance(applier_probe);
   void advance(goal_known);
-  /// Returns whether work of one of these kinds waits.
+  /// Returns whether work of one of these kinds waits. From the back, it passes each item of a long queue only once.
   template <class... Kinds>
-  [[nodiscard]] bool has_waiting() const;
+  [[nodiscard]] bool has_waiting() const {
+    return std::any_of(work_.rbegin(), work_.rend(),
+                       [](const work& each) { return (std::holds_alternative<Kinds>(each) || ...); });
+  }
   void drop_old_fork();
   void wake_at(instant due);
   void answer(answered_portion<awaiting> portion, bool is_of_replica = false);
@@ -163,6 +166,7 @@ private:
   void set_time_back(const entry_view& entry);
   void set_offset(const entry_view& entry);
   void fail(std::string why);
+  void fail_to_read(const entry_view& entry, const char* what);
   void deliver(service_delivery next);
   void finish_front();
   void abandon_front(refusal for_queries);

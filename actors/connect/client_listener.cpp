@@ -158,11 +158,10 @@ client_sockets::client_sockets(const client_access& access) {
   if (!where)
     return;
   auto opened = listen_on(*where);
-  if (const auto* words = std::get_if<std::string>(&opened))
-    throw listen_error{"config.clients: " + *words};
-  auto& [sockets, port] = std::get<listening_sockets>(opened);
-  sockets_ = std::move(sockets);
-  bound_ = to_string(endpoint{where->host, port});
+  if (!opened)
+    throw listen_error{"config.clients: " + opened.error()};
+  sockets_ = std::move(opened->sockets);
+  bound_ = to_string(endpoint{where->host, opened->port});
 }
 
 client_sockets::~client_sockets() {

@@ -247,10 +247,10 @@ private:
     link_options options;
     options.dead_after = host_watch::dial_deadline; // The kernel then gives up only after the core.
     const auto numeric = numeric_addresses(parse_endpoint(address).value_or(endpoint{}));
-    const auto begun = numeric.empty() ? "it is no address" : begin_connect(numeric.front(), options);
-    if (const auto* trouble = std::get_if<std::string>(&begun))
-      return step(handle_event::disconnected{host, {.words = *trouble}});
-    auto& socket = add_stream(std::get<int>(begun));
+    const auto begun = numeric.empty() ? std::unexpected{"it is no address"} : begin_connect(numeric.front(), options);
+    if (!begun)
+      return step(handle_event::disconnected{host, {.words = begun.error()}});
+    auto& socket = add_stream(*begun);
     socket.tag = host;
     if (credentials_)
       socket.start_tls(credentials_, tls::to_any_node(cluster_));

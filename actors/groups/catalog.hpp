@@ -8,6 +8,7 @@
 #include "troupe/state_machine.hpp"
 
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <map>
 #include <memory>
@@ -42,8 +43,8 @@ struct catalog_answer {
 [[nodiscard]] std::string encode(const catalog_answer& answer);
 [[nodiscard]] catalog_answer decode_catalog_answer(std::string_view bytes);
 
-/// Returns why no group can have that kind and name; empty if one can.
-[[nodiscard]] std::string why_not_named(std::string_view kind, std::string_view name);
+/// Fails if no group can have that kind and name.
+[[nodiscard]] std::expected<void, std::string> check_names(std::string_view kind, std::string_view name);
 
 /// Each command is harmless to repeat, except that a `create` after a `remove` makes another group.
 class catalog {

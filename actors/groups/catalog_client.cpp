@@ -37,6 +37,28 @@ std::vector<catalog_client::request> catalog_client::take_requests(instant now) 
   return std::exchange(unsent_, {});
 }
 
+void catalog_client::note_members(group_id id, const membership& members) {
+  if (auto& known = unrecorded_[id]; members.version > known.version)
+    known = members;
+}
+
+void catalog_client::inform(std::vector<std::string> commands, const std::function<void()>& on_refusal) {
+  std::erase_if(unrecorded_, [&](const auto& each) {
+    const auto* entry = catalog_.find(each.first);
+    const bool is_newer = entry != nullptr && entry->members.version < each.second.version;
+    if (is_newer)
+      commands.push_back(catalog::record_members(each.first, each.second));
+    return !is_newer;
+  });
+  informing_ = commands.size();
+  for (auto& each : commands)
+    command(std::move(each), [this, on_refusal](const result& reply) {
+      --informing_;
+      if (!reply)
+        on_refusal();
+    });
+}
+
 void catalog_client::note_reply(std::uint64_t number, const outcome& reply) {
   if (auto one = open_.extract(number)) {
     one.mapped().reply = reply.refused ? result{std::unexpect, *reply.refused} : decode_catalog_answer(reply.answer);
@@ -88,8 +110,8 @@ void catalog_client::change(std::string content, const result_handler& then) {
 
 // A host that has just started, or is being founded, may not know the hosts yet. A read waits for that.
 void catalog_client::ask(const group_spec& spec, const result_handler& then, bool has_read) {
-  if (auto why = why_not_named(spec.kind, spec.name); !why.empty())
-    return then({ending::not_done, std::move(why)});
+  if (const auto named = check_names(spec.kind, spec.name); !named)
+    return then({ending::not_done, named.error()});
   const auto founders = founders_of(spec, hosts_);
   if (founders)
     return change(catalog::create({spec.kind, spec.name, *founders}), then);

@@ -38,6 +38,12 @@ public:
   /// Passes on why the disk of that host must stay. That is empty if it may go.
   void check_leaving(peer_id host, bool is_replaced, const refusal_handler& then, int looks = looks_at_leaving_host);
 
+  /// These members are committed in that group. `inform` copies them into the catalog.
+  void note_members(group_id id, const membership& members);
+  /// Sends `commands`, and the members that the catalog lacks. One such round may be under way at a time.
+  void inform(std::vector<std::string> commands, const std::function<void()>& on_refusal);
+  [[nodiscard]] bool is_informing() const { return informing_ > 0; }
+
   void note_reply(std::uint64_t number, const outcome& reply);
 
   struct request {
@@ -78,6 +84,8 @@ private:
   duration deadline_;
   bool is_closed_ = false;
   std::uint64_t last_number_ = 0;
+  std::map<group_id, membership> unrecorded_;
+  std::size_t informing_ = 0; ///< Calls of `inform` that are under way.
   std::vector<request> unsent_;
   std::map<std::uint64_t, open_call> open_;
   std::vector<open_call> replied_;

@@ -17,8 +17,8 @@ namespace troupe::groups {
 [[nodiscard]] std::expected<change_request, std::string> request_for(const member_change& change,
                                                                      const membership& hosts);
 
-/// Returns why the disk of a host must not join a group of a kind for which this host has `promised` that version.
-[[nodiscard]] std::string why_too_old(const catalog& present, const change_request& joining, const std::string& kind,
+/// Fails if the disk of a host must not join a group of a kind for which this host has `promised` that version.
+[[nodiscard]] std::expected<void, std::string> check_version(const catalog& present, const change_request& joining, const std::string& kind,
                                       versioned_level promised);
 
 /// Returns why the disk of that host must stay. Empty if it may go.

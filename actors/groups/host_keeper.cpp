@@ -128,8 +128,8 @@ private:
     client_.step(list_plan::is_current(catalog_, listed()) ? catalog_.version() : 0, clock().now());
     for (const auto& kind : std::exchange(changed_kinds_, {}))
       report_levels_of(kind);
-    if (!is_resting_ && list_plan::is_current(catalog_, listed()))
-      inform_catalog();
+    if (!is_resting_ && list_plan::is_current(catalog_, listed()) && !client_.is_informing())
+      client_.inform(levels_.publications(catalog_, listed().promises), [this] { is_resting_ = true; });
     for (const auto& [id, repair] : repairs_.step())
       request_repair(id, repair);
     for (auto& each : client_.take_requests(clock().now()))
@@ -147,13 +147,12 @@ private:
     request_end_of_turn();
   }
 
-  // Removals go first, because they free the space that the rest may need.
   void write_list() {
     auto fault = disk_fault::none;
     try {
-      auto [gone, arrived] = plan_.step(catalog_, listed());
-      unlist(gone);
-      list(std::move(arrived));
+      const auto [removal, notices, addition] = plan_.step(catalog_, listed());
+      unlist(removal, notices);
+      list(addition);
     } catch (const io_error& failure) {
       if (!failure.can_wait())
         return fail_host(failure.what());
@@ -168,18 +167,9 @@ private:
       report_list();
   }
 
-  void unlist(const std::map<group_id, group_left::reason>& gone) {
-    if (gone.empty())
+  void unlist(const host_list_change& change, const std::vector<group_left>& notices) {
+    if (notices.empty())
       return;
-    host_list_change change{{catalog_.version()}};
-    std::vector<group_left> notices;
-    for (const auto& [id, why] : gone) {
-      const auto& replica = listed().replicas.at(id);
-      change.removed.push_back(id);
-      notices.push_back(
-          {id, replica.kind, replica.name, why,
-           why == group_left::reason::deleted ? "the group is deleted" : "this host is no member any more"});
-    }
     parts_.list->write(change);
     for (const auto& each : notices) {
       census_.note_replica(each.id, false);
@@ -193,18 +183,14 @@ private:
     report_list();
   }
 
-  void list(std::map<group_id, listed_replica> arrived) {
-    host_list_change change{{arrived.empty() ? 0 : catalog_.version(), std::move(arrived)}};
-    for (const auto& [kind, promise] : promises_)
-      if (!covers(promise_for(kind, listed().promises), promise.level))
-        change.added.promises[kind] = higher_of(change.added.promises[kind], promise.level);
+  void list(const host_list_change& change) {
     if (!change.added.replicas.empty() || !change.added.promises.empty()) {
       parts_.list->write(change);
       for (const auto& [id, replica] : change.added.replicas)
         census_.note_replica(id, true);
       report_list();
     }
-    for (const auto& [kind, promise] : std::exchange(promises_, {}))
+    for (const auto& promise : std::exchange(promises_, {}))
       send(promise.peer, level_promised{promise.level});
     for (const auto& [id, replica] : change.added.replicas) {
       logs().info("event=replica_created group={} name={}", id.value(), in_log_quotes(replica.name));
@@ -217,26 +203,6 @@ private:
   void fail_host(const std::string& why) {
     parts_.on_fatal(why);
     stop();
-  }
-
-  /// Copies members and promises into the catalog. One round is under way at a time.
-  void inform_catalog() {
-    if (informing_ > 0)
-      return;
-    auto commands = levels_.publications(catalog_, listed().promises);
-    std::erase_if(unrecorded_, [&](const auto& each) {
-      const auto* entry = catalog_.find(each.first);
-      const bool is_newer = entry != nullptr && entry->members.version < each.second.version;
-      if (is_newer)
-        commands.push_back(catalog::record_members(each.first, each.second));
-      return !is_newer;
-    });
-    informing_ = commands.size();
-    for (auto& each : commands)
-      client_.command(std::move(each), [this](const catalog_client::result& result) {
-        --informing_;
-        is_resting_ = is_resting_ || !result;
-      });
   }
 
   void call_catalog(catalog_client::request asked) {
@@ -300,8 +266,8 @@ private:
     if (!change)
       return refuse(change.error());
     const auto& kind = found->second.listed.kind;
-    if (auto why = why_too_old(catalog_, *change, kind, promise_for(kind, listed().promises)); !why.empty())
-      return refuse(std::move(why));
+    if (const auto fits = check_version(catalog_, *change, kind, promise_for(kind, listed().promises)); !fits)
+      return refuse(fits.error());
     // This host's own removal may end the peer before that has replied.
     auto reply = [this, asked, asker](change_outcome result) mutable {
       asker.deliver(has_left(asked) ? change_outcome{{change_result::kind::done}} : std::move(result));
@@ -464,8 +430,7 @@ private:
     if (learned.id == group_id{})
       return note_hosts(learned.members);
     adopt(learned.id, learned.members);
-    if (auto& known = unrecorded_[learned.id]; learned.members.version > known.version)
-      known = learned.members;
+    client_.note_members(learned.id, learned.members);
     request_end_of_turn();
   }
 
@@ -510,7 +475,8 @@ private:
 
   void note_promise(const store_promise& promise) {
     if (const auto group = groups_of_peers_.find(promise.peer.id()); group != groups_of_peers_.end()) {
-      promises_.emplace_back(replicas_.at(group->second).listed.kind, promise);
+      plan_.note_promise(replicas_.at(group->second).listed.kind, promise.level);
+      promises_.push_back(promise);
       request_end_of_turn();
     }
   }
@@ -554,9 +520,7 @@ private:
   log_throttle logged_;
   bool is_resting_ = false; ///< A write or a call has failed, and waits for the timer.
   bool is_retry_due_ = false;
-  std::map<group_id, membership> unrecorded_;
   member_repairs repairs_;
-  std::size_t informing_ = 0; ///< Calls of `inform_catalog` that are under way.
 
   std::map<group_id, kept_replica> replicas_;
   std::unordered_map<caf::actor_id, group_id> groups_of_peers_; ///< Looked up only.
@@ -564,7 +528,7 @@ private:
   std::size_t requests_ = 0; ///< To peers, on behalf of the program. It gets their replies before this actor ends.
 
   kind_levels levels_;
-  std::vector<std::pair<std::string, store_promise>> promises_; ///< Not durable yet, with their kinds.
+  std::vector<store_promise> promises_; ///< Not durable yet.
   std::set<std::string> changed_kinds_;
 };
 

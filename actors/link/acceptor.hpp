@@ -4,9 +4,9 @@
 
 #include "actors/link/dialer.hpp"
 
+#include <expected>
 #include <map>
 #include <string>
-#include <variant>
 
 namespace troupe {
 
@@ -21,7 +21,7 @@ struct open_acceptor {
 /// come in order with its messages. `known` holds the uuids of earlier runs. Members are the nodes in `known` and those
 /// with a dialer. Returns an error text if the address is taken, foreign, or exposed without TLS or `options.insecure`.
 /// `listed` has the addresses in the node's settings. They also lead to members that joined while the node was down.
-[[nodiscard]] std::variant<open_acceptor, std::string>
+[[nodiscard]] std::expected<open_acceptor, std::string>
 spawn_acceptor(caf::actor_system& system, const link_options& options, const std::map<peer_id, acquaintance>& known,
                const std::map<peer_id, dialer_actor>& dialers, const link_receiver& local,
                const link_listener& listener, const std::map<peer_id, endpoint>& listed = {});

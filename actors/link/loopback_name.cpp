@@ -10,12 +10,11 @@ namespace {
 
 /// Returns an address of `where` if all of them are loopback, and otherwise an empty string.
 std::string loopback_address_of(const endpoint& where) {
-  const auto found = resolve_addresses(where);
-  const auto* all = std::get_if<std::vector<socket_address>>(&found);
+  const auto all = resolve_addresses(where);
   const auto is_local = [](const socket_address& each) {
     return is_loopback(parse_endpoint(to_string(each)).value_or(endpoint{}));
   };
-  return all != nullptr && !all->empty() && std::ranges::all_of(*all, is_local) ? to_string(all->front()) : "";
+  return all && !all->empty() && std::ranges::all_of(*all, is_local) ? to_string(all->front()) : "";
 }
 
 } // namespace

@@ -110,7 +110,7 @@ struct listen_fault {
   socket_address where;
 };
 
-std::variant<listening_sockets, listen_fault> listen_at_all(std::vector<socket_address> addresses) {
+std::expected<listening_sockets, listen_fault> listen_at_all(std::vector<socket_address> addresses) {
   listening_sockets open;
   listen_fault fault;
   for (auto& address : addresses) {
@@ -126,10 +126,10 @@ std::variant<listening_sockets, listen_fault> listen_at_all(std::vector<socket_a
     if (is_not_here(fault.number))
       continue;
     std::for_each(open.sockets.begin(), open.sockets.end(), ::close);
-    return fault;
+    return std::unexpected{fault};
   }
   if (open.sockets.empty())
-    return fault;
+    return std::unexpected{fault};
   return open;
 }
 
@@ -149,18 +149,18 @@ std::vector<socket_address> numeric_addresses(const endpoint& where) {
   return to_addresses(find_addresses(where, AI_NUMERICHOST, fault));
 }
 
-std::variant<std::vector<socket_address>, std::string> resolve_addresses(const endpoint& where) {
+std::expected<std::vector<socket_address>, std::string> resolve_addresses(const endpoint& where) {
   int fault = 0;
   auto addresses = to_addresses(find_addresses(where, 0, fault));
   if (addresses.empty())
-    return lookup_words(where, fault);
+    return std::unexpected{lookup_words(where, fault)};
   return addresses;
 }
 
-std::variant<int, std::string> begin_connect(const socket_address& address, const link_options& options) {
+std::expected<int, std::string> begin_connect(const socket_address& address, const link_options& options) {
   const int socket = open_socket(address);
   if (socket < 0)
-    return std::string{"no socket: "} + std::strerror(errno);
+    return std::unexpected{std::string{"no socket: "} + std::strerror(errno)};
   set_option(socket, IPPROTO_TCP, TCP_NODELAY, 1);
   set_option(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, static_cast<int>(options.kernel_unsent_bytes));
   bound_unacknowledged(socket, options);
@@ -168,33 +168,30 @@ std::variant<int, std::string> begin_connect(const socket_address& address, cons
     return socket;
   const int fault = errno;
   ::close(socket);
-  return "cannot connect to " + to_string(address) + ": " + std::strerror(fault);
+  return std::unexpected{"cannot connect to " + to_string(address) + ": " + std::strerror(fault)};
 }
 
-std::variant<listening_sockets, std::string> listen_on(const endpoint& where) {
+std::expected<listening_sockets, std::string> listen_on(const endpoint& where) {
   // A port that is free on one address may be taken on the next.
   constexpr int most_free_ports_tried = 20;
   int unresolved = 0;
   auto addresses = without_doubles(to_addresses(find_addresses(where, AI_PASSIVE, unresolved)));
   if (addresses.empty())
-    return lookup_words(where, unresolved);
+    return std::unexpected{lookup_words(where, unresolved)};
   // [::] means both families. IPv4 gets its own socket, which also opens on a kernel without IPv6.
   if (where.host == "::")
     for (const auto& each : numeric_addresses({"0.0.0.0", where.port}))
       addresses.push_back(each);
   auto opened = listen_at_all(addresses);
-  for (int tried = 1; where.port == 0 && tried < most_free_ports_tried; ++tried) {
-    const auto* fault = std::get_if<listen_fault>(&opened);
-    if (fault == nullptr || fault->number != EADDRINUSE)
-      break;
-    opened = listen_at_all(addresses);
-  }
-  if (auto* sockets = std::get_if<listening_sockets>(&opened))
-    return std::move(*sockets);
-  const auto& fault = std::get<listen_fault>(opened);
+  for (int tried = 1; where.port == 0 && tried < most_free_ports_tried; ++tried)
+    if (!opened && opened.error().number == EADDRINUSE)
+      opened = listen_at_all(addresses);
+  if (opened)
+    return *std::move(opened);
+  const auto& fault = opened.error();
   const auto asked = to_string(where);
   const auto bound = to_string(fault.where);
-  return "cannot listen on " + asked + (asked == bound ? "" : " (" + bound + ")") + ": " + std::strerror(fault.number);
+  return std::unexpected{"cannot listen on " + asked + (asked == bound ? "" : " (" + bound + ")") + ": " + std::strerror(fault.number)};
 }
 
 void bound_unacknowledged(int socket, const link_options& options) {

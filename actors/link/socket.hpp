@@ -8,8 +8,8 @@
 #include <sys/socket.h>
 
 #include <cstdint>
+#include <expected>
 #include <string>
-#include <variant>
 #include <vector>
 
 namespace troupe {
@@ -27,10 +27,10 @@ struct socket_address {
 [[nodiscard]] std::vector<socket_address> numeric_addresses(const endpoint& where);
 
 /// All addresses of a host, in the order the system prefers, or why there are none. Waits for the name service.
-[[nodiscard]] std::variant<std::vector<socket_address>, std::string> resolve_addresses(const endpoint& where);
+[[nodiscard]] std::expected<std::vector<socket_address>, std::string> resolve_addresses(const endpoint& where);
 
 /// A socket whose connection is under way, or why there is none.
-[[nodiscard]] std::variant<int, std::string> begin_connect(const socket_address& address, const link_options& options);
+[[nodiscard]] std::expected<int, std::string> begin_connect(const socket_address& address, const link_options& options);
 
 /// Sockets that listen on one port, each on an address of its own.
 struct listening_sockets {
@@ -40,7 +40,7 @@ struct listening_sockets {
 
 /// Listens on every address of `where` that this machine has: `localhost` is 127.0.0.1 and ::1 on most. Says why not if
 /// it has none of them, or if the port is taken on one: whoever connects by the name must not meet another program.
-[[nodiscard]] std::variant<listening_sockets, std::string> listen_on(const endpoint& where);
+[[nodiscard]] std::expected<listening_sockets, std::string> listen_on(const endpoint& where);
 
 /// The kernel gives up on bytes that stay unacknowledged for three times `dead_after`.
 void bound_unacknowledged(int socket, const link_options& options);

@@ -188,7 +188,7 @@ membership leave_joint(membership joint) {
   return next_step(std::move(joint)).members;
 }
 
-std::string why_disk_is_unknown(const membership& present, const std::set<peer_id>& unmet,
+std::expected<void, std::string> check_disks_known(const membership& present, const std::set<peer_id>& unmet,
                                 const change_request& request) {
   if (present.version > 0)
     return {};
@@ -196,11 +196,11 @@ std::string why_disk_is_unknown(const membership& present, const std::set<peer_i
       && is_quorum(present.ids(), [&](peer_id id) { return !unmet.contains(id); });
   for (const auto id : unmet)
     if (!may_leave || id != request.id)
-      return "the leader has never met " + node_name(id) + ", and so does not know its disk; start it, or remove it";
+      return std::unexpected{"the leader has never met " + node_name(id) + ", and so does not know its disk; start it, or remove it"};
   return {};
 }
 
-std::string why_not_grow(peer_id self, const membership& present, const change_request& request) {
+std::expected<void, std::string> check_may_grow(peer_id self, const membership& present, const change_request& request) {
   const auto is_other = [&](const auto& each) { return each.first != self && !each.second.is_invited(); };
   if (request.what != goal::add || std::ranges::any_of(present.members, is_other))
     return {};
@@ -210,9 +210,9 @@ std::string why_not_grow(peer_id self, const membership& present, const change_r
   std::string peers;
   for (const auto& [id, one] : step.members.members)
     peers += (peers.empty() ? "" : ",") + std::to_string(id.value()) + '=' + one.address;
-  return "--peers names only " + node_name(self)
+  return std::unexpected{"--peers names only " + node_name(self)
       + ", so an empty disk there would found a second cluster. Restart it on " + "its data directory with --peers "
-      + shell_word(peers) + " and add " + node_name(request.id) + " again";
+      + shell_word(peers) + " and add " + node_name(request.id) + " again"};
 }
 
 std::string encode(const change_request& request) {

@@ -4,6 +4,8 @@
 
 #include "messages/membership.hpp"
 
+#include <expected>
+
 namespace troupe {
 
 /// Names a goal, not a step: asking twice does no harm.
@@ -61,14 +63,14 @@ struct change_step {
 /// The configuration that ends a joint one.
 [[nodiscard]] membership leave_joint(membership joint);
 
-/// Returns why no configuration entry may be written for this request yet; empty if it may.
+/// Fails if no configuration entry may be written for this request yet.
 /// The first one names each founder's disk. So it would lock out a founder in `unmet`, who may only leave.
-[[nodiscard]] std::string why_disk_is_unknown(const membership& present, const std::set<peer_id>& unmet,
+[[nodiscard]] std::expected<void, std::string> check_disks_known(const membership& present, const std::set<peer_id>& unmet,
                                               const change_request& request);
 
-/// Returns why the node `self`, whose settings name only itself, refuses this request. Empty if it does not.
+/// Fails if the node `self`, whose settings name only itself, refuses this request.
 /// As the only member it refuses to add another: with those settings, an empty disk would found a second cluster.
-[[nodiscard]] std::string why_not_grow(peer_id self, const membership& present, const change_request& request);
+[[nodiscard]] std::expected<void, std::string> check_may_grow(peer_id self, const membership& present, const change_request& request);
 
 /// Between the node that was asked and the leader.
 [[nodiscard]] std::string encode(const change_request& request);

@@ -97,8 +97,8 @@ change_step leader::change_members(const change_request& request) {
   auto step = plan_change(present, request);
   if (step.what != kind::next)
     return step;
-  if (const auto why = why_disk_is_unknown(present, peer_.history.linked().unmet, request); !why.empty())
-    return {kind::refused, why};
+  if (const auto known = check_disks_known(present, peer_.history.linked().unmet, request); !known)
+    return {kind::refused, known.error()};
   if (request.what == change_request::kind::promote && !is_caught_up(request.id))
     return {kind::later, node_name(request.id) + phrases::not_connected + ", has no room, or has not caught up"};
   if (TROUPE_MUTANT(changes_voters_early) && peer_.commit <= before_term_ && step.members.is_joint()) {

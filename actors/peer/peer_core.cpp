@@ -313,8 +313,8 @@ void peer_core::handle(const ticket_shown& joiner) {
 void peer_core::handle(change_asked&& asked) {
   if (const auto at_once = answer_without_leader(asked.request, state_.self, state_.history))
     return peer_.emit(change_ended{asked.asker, *at_once});
-  if (auto why = is_named_alone_ ? why_not_grow(state_.self, state_.history.latest(), asked.request) : ""; !why.empty())
-    return peer_.emit(change_ended{asked.asker, {{change_result::kind::not_done, std::move(why)}}});
+  if (const auto grows = check_may_grow(state_.self, state_.history.latest(), asked.request); is_named_alone_ && !grows)
+    return peer_.emit(change_ended{asked.asker, {{change_result::kind::not_done, grows.error()}}});
   asked.request.index = state_.commit;
   // A caller that waits for members needs an early reply that names the lagging one.
   const bool only_waits = asked.request.what == change_request::kind::catch_up;

@@ -46,34 +46,34 @@ peer_options capped(peer_options options) {
   return options;
 }
 
-std::string validate(const peer_options& given) {
+std::expected<void, std::string> validate(const peer_options& given) {
   const auto options = capped(given);
   const auto& times = options.times;
   const auto& limits = options.limits;
   constexpr auto none = duration::zero();
   if (times.heartbeat <= none)
-    return must_be("times.heartbeat", times.heartbeat, "more than", "nothing", none);
+    return std::unexpected{must_be("times.heartbeat", times.heartbeat, "more than", "nothing", none)};
   if (times.commit_notice < none)
-    return must_be("times.commit_notice", times.commit_notice, "at least", "nothing", none);
+    return std::unexpected{must_be("times.commit_notice", times.commit_notice, "at least", "nothing", none)};
   if (times.spare_interval < none)
-    return must_be("times.spare_interval", times.spare_interval, "at least", "nothing", none);
+    return std::unexpected{must_be("times.spare_interval", times.spare_interval, "at least", "nothing", none)};
   if (times.election_timeout_min <= 2 * times.heartbeat)
-    return must_be("times.election_timeout_min", times.election_timeout_min, "more than", "2 x times.heartbeat",
-                   2 * times.heartbeat);
+    return std::unexpected{must_be("times.election_timeout_min", times.election_timeout_min, "more than", "2 x times.heartbeat",
+                   2 * times.heartbeat)};
   if (times.election_timeout_min <= 2 * times.idle_heartbeat)
-    return must_be("times.election_timeout_min", times.election_timeout_min, "more than", "2 x times.idle_heartbeat",
-                   2 * times.idle_heartbeat);
+    return std::unexpected{must_be("times.election_timeout_min", times.election_timeout_min, "more than", "2 x times.idle_heartbeat",
+                   2 * times.idle_heartbeat)};
   if (times.election_timeout_max <= times.election_timeout_min)
-    return must_be("times.election_timeout_max", times.election_timeout_max, "more than", "times.election_timeout_min",
-                   times.election_timeout_min);
+    return std::unexpected{must_be("times.election_timeout_max", times.election_timeout_max, "more than", "times.election_timeout_min",
+                   times.election_timeout_min)};
   if (times.read_lease < none)
-    return must_be("times.read_lease", times.read_lease, "at least", "nothing", none);
+    return std::unexpected{must_be("times.read_lease", times.read_lease, "at least", "nothing", none)};
   if (times.read_lease > longest_read_lease)
-    return must_be("times.read_lease", times.read_lease, "at most", "longest_read_lease", longest_read_lease);
+    return std::unexpected{must_be("times.read_lease", times.read_lease, "at most", "longest_read_lease", longest_read_lease)};
   if (options.client_deadline <= none)
-    return must_be("client_deadline", options.client_deadline, "more than", "nothing", none);
+    return std::unexpected{must_be("client_deadline", options.client_deadline, "more than", "nothing", none)};
   if (options.evaluation_limit <= none)
-    return must_be("evaluation_limit", options.evaluation_limit, "more than", "nothing", none);
+    return std::unexpected{must_be("evaluation_limit", options.evaluation_limit, "more than", "nothing", none)};
   constexpr auto no_replication = "nothing could ever be replicated";
   constexpr auto no_service = "no client could ever be served";
   for (const auto& [count, name, otherwise] :
@@ -94,7 +94,7 @@ std::string validate(const peer_options& given) {
         {options.snapshots.kept.value_or(default_snapshots_kept), "snapshots.kept",
          "nothing would stand for what the log forgets"}})
     if (count == 0)
-      return std::string{name} + " must be at least 1: " + otherwise;
+      return std::unexpected{std::string{name} + " must be at least 1: " + otherwise};
   return {};
 }
 

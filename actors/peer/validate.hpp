@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <expected>
 #include <string>
 
 namespace troupe {
@@ -20,7 +21,7 @@ inline constexpr std::size_t largest_message_bytes = std::size_t{32} << 20;
 /// Returns the options as a peer uses them: none is above those three limits. Valid options stay valid.
 [[nodiscard]] peer_options capped(peer_options options);
 
-/// What is wrong with these options, in words that name the member, its value and what would do; empty if nothing is.
-[[nodiscard]] std::string validate(const peer_options& given);
+/// Fails with words that name the wrong member of these options, its value and what would do.
+[[nodiscard]] std::expected<void, std::string> validate(const peer_options& given);
 
 } // namespace troupe

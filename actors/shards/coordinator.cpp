@@ -312,7 +312,7 @@ void coordinator::handle(const event::controller_asked& asked) {
   if (auto* refused = std::get_if<shard_result>(&command))
     out_.results.emplace_back(asked.asker, std::move(*refused));
   else
-    send_to_controller(operation::command, std::get<std::string>(command), {asked.asker, {}});
+    send_to_controller(operation::command, *command, {asked.asker, {}});
 }
 
 bool coordinator::is_planned(const shard_change& change) const {
@@ -320,28 +320,22 @@ bool coordinator::is_planned(const shard_change& change) const {
       && (change.what == shard_change::kind::rebalance || change.what == shard_change::kind::drain);
 }
 
-std::variant<std::string, shard_result> coordinator::command_for(const shard_change& change,
-                                                                 const shard_map& map) const {
-  const auto refuse = [](std::string why) { return shard_result{change_result::kind::not_done, std::move(why)}; };
+std::expected<std::string, std::string> coordinator::command_for(const shard_change& change, const shard_map& map) const {
   const bool drains = change.what == shard_change::kind::drain;
   if (drains && !is_planned(change))
-    return refuse("a drain needs feature level 3; run troupe upgrade finish, or rebalance on the other nodes");
-  if (auto why = why_undoes_drain(change, map, roster_); !why.empty())
-    return refuse(std::move(why));
+    return std::unexpected{"a drain needs feature level 3; run troupe upgrade finish, or rebalance on the other nodes"};
+  if (const auto kept = check_keeps_drain(change, map, roster_); !kept)
+    return std::unexpected{kept.error()};
   // A drained node may have lost its disk.
-  auto resolved = resolve(drains ? shard_change{} : change, roster_, options_.shards.replicas);
-  auto* command = std::get_if<change_command>(&resolved);
-  if (auto why = command != nullptr ? why_not_now(change, map.notes.absent) : std::get<std::string>(resolved);
-      !why.empty())
-    return refuse(std::move(why));
+  auto command = resolve(drains ? shard_change{} : change, roster_, options_.shards.replicas);
+  if (auto why = command ? why_not_now(change, map.notes.absent) : command.error(); !why.empty())
+    return std::unexpected{std::move(why)};
   if (!is_planned(change)) {
     command->pins = change.what == shard_change::kind::move && has_feature(levels_.in_force, feature::shard_plans);
     return encode(*command);
   }
-  const auto plan = plan_change(change, map, picture_.facts(map, roster_), options_.shards.replicas);
-  if (const auto* why = std::get_if<std::string>(&plan))
-    return refuse(*why);
-  return encode(std::get<shard_plan>(plan));
+  return plan_change(change, map, picture_.facts(map, roster_), options_.shards.replicas)
+      .transform([](const shard_plan& plan) { return encode(plan); });
 }
 
 // A change that is planned reads the map, and logs its plan. It begins anew if another change came in between.
@@ -353,14 +347,14 @@ void coordinator::answer_asker(controller_request request, std::string_view answ
   }
   if (request.change && !request.logs_plan && result.what == change_result::kind::done) {
     auto command = command_for(*request.change, result.map);
-    if (auto* refused = std::get_if<shard_result>(&command)) {
-      result = std::move(*refused);
+    if (!command) {
+      result = {change_result::kind::not_done, std::move(command.error())};
     } else if (request.change->is_dry_run) {
-      result = read_result(controller{std::move(result.map)}.apply(std::get<std::string>(command)));
+      result = read_result(controller{std::move(result.map)}.apply(*command));
       result.bytes = facts().bytes;
     } else {
       request.logs_plan = true;
-      return send_to_controller(operation::command, std::get<std::string>(command), request);
+      return send_to_controller(operation::command, *command, request);
     }
   }
   out_.results.emplace_back(request.asker, std::move(result));
@@ -668,16 +662,16 @@ repair_driver::own_replicas coordinator::own_replicas() const {
 
 // The request for a repair that is under way is done already.
 void coordinator::ask_for_repair(std::uint64_t asker, const shard_change& change) {
-  std::variant<give_up_command, std::string> plan{"a repair takes one group"};
+  std::expected<give_up_command, std::string> plan{std::unexpect, "a repair takes one group"};
   if (change.groups.size() == 1) {
     if (is_repair_under_way(change.groups.front(), facts_for_repairs()))
       return send_to_controller(operation::query, map_query(), {asker});
     plan = plan_repair(change.groups.front(), change.accepts_loss && !change.is_dry_run, facts_for_repairs());
   }
-  if (const auto* command = std::get_if<give_up_command>(&plan))
-    send_to_controller(operation::command, encode(*command), {asker});
+  if (plan)
+    send_to_controller(operation::command, encode(*plan), {asker});
   else
-    out_.results.emplace_back(asker, shard_result{change_result::kind::not_done, std::get<std::string>(plan)});
+    out_.results.emplace_back(asker, shard_result{change_result::kind::not_done, plan.error()});
 }
 
 void coordinator::execute(repair_driver::output orders) {

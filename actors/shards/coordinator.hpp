@@ -15,6 +15,8 @@
 #include "messages/long_answers.hpp"
 #include "messages/sighting.hpp"
 
+#include <expected>
+
 namespace troupe::sharding {
 
 struct coordinator_options {
@@ -221,7 +223,7 @@ private:
   [[nodiscard]] cluster_facts facts() const { return picture_.facts(*map_, roster_); }
   [[nodiscard]] bool is_planned(const shard_change& change) const;
   /// Returns the controller's command for a change of `map`, or the result of one that is refused.
-  [[nodiscard]] std::variant<std::string, shard_result> command_for(const shard_change& change,
+  [[nodiscard]] std::expected<std::string, std::string> command_for(const shard_change& change,
                                                                     const shard_map& map) const;
   void answer_asker(controller_request request, std::string_view answer);
   void place_groups();

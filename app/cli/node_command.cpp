@@ -397,9 +397,9 @@ stop_signals::arrival await_stop(const node_settings& settings, stop_signals& si
   }
   for_clients.promised = stores.promised();
   auto opened = resp::spawn_gateway(system, node.peer(), for_clients);
-  if (auto words = std::get_if<std::string>(&opened))
-    throw listen_error{*words};
-  auto& listening = std::get<resp::open_gateway>(opened);
+  if (!opened)
+    throw listen_error{opened.error()};
+  auto& listening = *opened;
   node.tell_founding_to(caf::actor_cast<founding_watcher>(listening.gateway));
   stores.report_to(listening.gateway);
   if (web)

@@ -39,25 +39,6 @@ bool is_paused(const connection_call& c) {
       && (c.row.name == "exec" ? multi.has_writes() : !multi.is_open() && c.row.is_write_for_clients());
 }
 
-/// Below feature level 2 there are no scripts, and no subscriptions but Sentinel's. Listing or flushing them must not
-/// end the way back to release 0.2.
-dispatch_result require_level_or_answer(connection_call& c) {
-  if (is_local_subscription(c))
-    return std::get<commands::connection_handler>(c.row.run)(c);
-  const bool only_lists =
-      c.row.group == "scripting" ? !c.row.has(evaluated) : c.row.group == "pubsub" && c.row.container != nullptr;
-  if (!only_lists || c.connection.node.promised >= c.row.since)
-    return require_level(c);
-  kv::databases empty;
-  std::string reply;
-  commands::call_header header;
-  header.resp3 = c.connection.client.resp3;
-  commands::execute(empty, c.row, header, c.arguments, true, reply, most_node_reply_bytes);
-  c.connection.node.slice.spend(time_slice::quantum);
-  c.connection.requests.reply_to(c, reply);
-  return dispatch_result::done();
-}
-
 /// Returns whether a CONFIG SET has to wait for feature level 2. After a restart, the node may only lag behind it.
 bool sets_for_cluster_below_level(const connection_call& c) {
   const auto& node = c.connection.node;
@@ -101,7 +82,7 @@ dispatch_result run(connection_call& c) {
   if (c.row.has(admin | audited) && awaits_promised_level(c))
     return require_level(c, c.connection.node.promised);
   if (const auto level = c.connection.node.level; level < highest_feature_level && level < c.row.level_for(c.arguments))
-    return require_level_or_answer(c);
+    return is_local_subscription(c) ? std::get<commands::connection_handler>(c.row.run)(c) : require_level(c);
   if (c.row.runs_in_store()) {
     if (c.row.has(pubsub)) [[unlikely]]
       if (auto waits = await_earlier_changes(c))

@@ -431,12 +431,11 @@ private:
 };
 
 service::service(service_options options) {
-  const auto listening = listen_on(options.listen);
-  if (const auto* why = std::get_if<std::string>(&listening))
-    throw listen_error{options.setting + ": " + *why};
-  const auto& opened = std::get<listening_sockets>(listening);
-  bound_ = {options.listen.host, opened.port};
-  loop_ = std::make_shared<loop>(std::move(options), opened.sockets);
+  const auto opened = listen_on(options.listen);
+  if (!opened)
+    throw listen_error{options.setting + ": " + opened.error()};
+  bound_ = {options.listen.host, opened->port};
+  loop_ = std::make_shared<loop>(std::move(options), opened->sockets);
   thread_ = std::thread{[this, label = log_scope::label()] {
     const log_scope scope{label};
     loop_->context().run();

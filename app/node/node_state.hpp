@@ -95,12 +95,9 @@ struct node_state {
   [[nodiscard]] std::uint64_t share_of_cache(std::uint64_t most) const {
     return guard.has_reached(shortage::caches) ? least_cache_bytes : cache_share(memory_limit(), most);
   }
-  /// Returns whether large values may go in pieces. Release 0.1 cannot read those, so a cluster that could still go
-  /// back to it writes none. A value waits in its client's input meanwhile, which must leave room for others.
-  [[nodiscard]] bool allows_uploads() const {
-    return has_feature(level, feature::uploads) && !is_input_scarce
-        && (members.cluster_id != 0 || members.version > 0 || has_new_forms);
-  }
+  /// Returns whether large values may go in pieces. A value waits in its client's input meanwhile, which must leave
+  /// room for others.
+  [[nodiscard]] bool allows_uploads() const { return has_feature(level, feature::uploads) && !is_input_scarce; }
   /// Returns how many followers certainly have an acknowledged write: a majority, without the leader.
   [[nodiscard]] std::size_t certain_followers() const {
     return !shards ? voters() / 2 : shards->view ? shards->view->map->replicas / 2 : 0;
@@ -168,7 +165,6 @@ struct node_state {
 
   // The node's own replicas.
   commands::store_statistics stores; ///< As of the last status, unless an applier was too busy then.
-  bool has_new_forms = false;        ///< The log holds entries that release 0.1 cannot read.
   long_scripts scripts;
 
   // The causes that `-BUSY` names if the peer refuses. Empty: none is known.

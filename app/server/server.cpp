@@ -492,7 +492,6 @@ void server::handle(const commands::replica_events& events) {
 
 void server::handle(store_id store, commands::marks_changed marks) {
   upkeep_.note_mark(store, marks.is_full);
-  node_.has_new_forms = marks.has_new_forms;
   // An applied entry of level 1 proves that level, also before the peer has reported it.
   if (marks.has_new_forms)
     node_.level = std::max<feature_level>(node_.level, 1);

@@ -34,14 +34,14 @@ std::string clear_stale_socket(const sockaddr_un& address) {
 
 } // namespace
 
-std::variant<int, std::string> listen_on_unix_socket(const std::string& path, mode_t mode) {
+std::expected<int, std::string> listen_on_unix_socket(const std::string& path, mode_t mode) {
   const auto cannot = "cannot listen on " + path + ": ";
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
   if (path.copy(address.sun_path, sizeof address.sun_path - 1) < path.size())
-    return cannot + std::strerror(ENAMETOOLONG);
+    return std::unexpected{cannot + std::strerror(ENAMETOOLONG)};
   if (const auto why = clear_stale_socket(address); !why.empty())
-    return cannot + why;
+    return std::unexpected{cannot + why};
   // Nobody can connect before `listen`, so the mode holds for the first client.
   const int socket = open_unix_socket();
   if (socket >= 0 && ::bind(socket, reinterpret_cast<const sockaddr*>(&address), sizeof address) == 0
@@ -49,7 +49,7 @@ std::variant<int, std::string> listen_on_unix_socket(const std::string& path, mo
     return socket;
   const int fault = errno;
   ::close(socket);
-  return cannot + std::strerror(fault) + (fault == ENOENT ? "; make its directory first" : "");
+  return std::unexpected{cannot + std::strerror(fault) + (fault == ENOENT ? "; make its directory first" : "")};
 }
 
 bool is_unix_socket(int socket) {

@@ -270,15 +270,15 @@ std::string to_string(const fault_plan& plan) {
   return lines;
 }
 
-std::variant<fault, std::string> parse_fault(std::string_view line) {
+std::expected<fault, std::string> parse_fault(std::string_view line) {
   try {
     return read_fault(line_of_words{line});
   } catch (const bad_line& failure) {
-    return failure.why;
+    return std::unexpected{failure.why};
   }
 }
 
-std::variant<fault_plan, std::string> parse_faults(std::string_view text, const std::string& name) {
+std::expected<fault_plan, std::string> parse_faults(std::string_view text, const std::string& name) {
   fault_plan plan;
   for (int number = 1; !text.empty(); ++number) {
     const auto end = std::min(text.find('\n'), text.size());
@@ -287,17 +287,17 @@ std::variant<fault_plan, std::string> parse_faults(std::string_view text, const 
     if (line.empty() || line.front() == '#')
       continue;
     auto parsed = parse_fault(line);
-    if (const auto* words = std::get_if<std::string>(&parsed))
-      return name + ", line " + std::to_string(number) + ": " + *words;
-    plan.push_back(std::get<fault>(std::move(parsed)));
+    if (!parsed)
+      return std::unexpected{name + ", line " + std::to_string(number) + ": " + parsed.error()};
+    plan.push_back(*std::move(parsed));
   }
   return plan;
 }
 
-std::variant<fault_plan, std::string> read_faults(const std::string& path) {
+std::expected<fault_plan, std::string> read_faults(const std::string& path) {
   std::ifstream file{path};
   if (!file)
-    return "cannot read the plan " + path;
+    return std::unexpected{"cannot read the plan " + path};
   return parse_faults(std::string{std::istreambuf_iterator<char>{file}, {}}, path);
 }
 

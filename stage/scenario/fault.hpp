@@ -8,6 +8,7 @@
 #include "troupe/types.hpp"
 
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <set>
 #include <string>
@@ -83,13 +84,13 @@ void read_fault_arguments(line_of_words& line, fault& f);
 [[nodiscard]] std::string to_string(const fault_plan& plan);
 
 /// The fault that a line describes, or what is wrong with the line.
-[[nodiscard]] std::variant<fault, std::string> parse_fault(std::string_view line);
+[[nodiscard]] std::expected<fault, std::string> parse_fault(std::string_view line);
 
 /// A plan, a fault per line; empty lines and those that begin with # say nothing. Or what is wrong, with `name` and the
 /// line.
-[[nodiscard]] std::variant<fault_plan, std::string> parse_faults(std::string_view text, const std::string& name);
+[[nodiscard]] std::expected<fault_plan, std::string> parse_faults(std::string_view text, const std::string& name);
 /// The same for what is in a file.
-[[nodiscard]] std::variant<fault_plan, std::string> read_faults(const std::string& path);
+[[nodiscard]] std::expected<fault_plan, std::string> read_faults(const std::string& path);
 
 /// `2`, `1.5s`, `20ms`, `300us` or `5m`; nothing for anything else. Without a unit: seconds.
 [[nodiscard]] std::optional<duration> parse_span(std::string_view text);

@@ -18,8 +18,8 @@ namespace {
 
 scripted_options validated(scripted_options given) {
   require_argument(given.peers >= 1 && given.peers <= 9, "`peers` must be from 1 to 9");
-  const auto mistake = validate(given.options);
-  require_argument(mistake.empty(), mistake);
+  const auto sound = validate(given.options);
+  require_argument(sound.has_value(), sound.error_or(""));
   given.options = capped(std::move(given.options));
   return given;
 }

@@ -116,8 +116,8 @@ TEST_CASE("All followers' idle heartbeats and the leader's tick fall together, w
 }
 
 TEST_CASE("Two idle heartbeats must fit into the shortest election timeout") {
-  CHECK(validate(with_idle_heartbeat(249ms)).empty());
-  CHECK_NE(validate(with_idle_heartbeat(250ms)).find("times.idle_heartbeat"), std::string::npos);
+  CHECK(validate(with_idle_heartbeat(249ms)).has_value());
+  CHECK_NE(validate(with_idle_heartbeat(250ms)).error_or("").find("times.idle_heartbeat"), std::string::npos);
 }
 
 } // namespace troupe::test::idle_leader_test

@@ -20,7 +20,7 @@ class raw_client {
 public:
   explicit raw_client(const std::string& address)
       : socket_{
-          std::get<int>(begin_connect(numeric_addresses(parse_endpoint(address).value_or(endpoint{})).at(0), {}))} {}
+          begin_connect(numeric_addresses(parse_endpoint(address).value_or(endpoint{})).at(0), {}).value()} {}
   ~raw_client() { ::close(socket_); }
   raw_client(const raw_client&) = delete;
   raw_client& operator=(const raw_client&) = delete;

@@ -164,8 +164,8 @@ TEST_CASE("a node cannot listen where another does, and says so in words") {
   host two{options};
   const auto opened = spawn_acceptor(two.system, options, {}, {}, caf::actor_cast<link_receiver>(two.local),
                                      caf::actor_cast<link_listener>(two.listener));
-  REQUIRE(std::holds_alternative<std::string>(opened));
-  const auto& words = std::get<std::string>(opened);
+  REQUIRE(!opened.has_value());
+  const auto& words = opened.error();
   CHECK(words.find(to_string(options.listen)) != std::string::npos);
   CHECK(words.find("in use") != std::string::npos);
 }
@@ -179,10 +179,10 @@ TEST_CASE("a node does not listen where strangers could reach it, unless told th
                           caf::actor_cast<link_listener>(one.listener));
   };
   const auto refused = open();
-  REQUIRE(std::holds_alternative<std::string>(refused));
-  CHECK(std::get<std::string>(refused).find("--insecure") != std::string::npos);
+  REQUIRE(!refused.has_value());
+  CHECK(refused.error().find("--insecure") != std::string::npos);
   options.insecure = true;
   auto opened = open();
-  REQUIRE(std::holds_alternative<open_acceptor>(opened));
-  stop_links({}, std::get<open_acceptor>(opened).acceptor);
+  REQUIRE(opened.has_value());
+  stop_links({}, opened.value().acceptor);
 }

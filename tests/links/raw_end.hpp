@@ -27,7 +27,7 @@ public:
 
   static raw_end dial(std::uint16_t port) {
     const auto address = numeric_addresses({"127.0.0.1", port}).at(0);
-    raw_end end{std::get<int>(begin_connect(address, link_options{}))};
+    raw_end end{begin_connect(address, link_options{}).value()};
     REQUIRE(end.wait_for(POLLOUT));
     return end;
   }
@@ -135,7 +135,7 @@ private:
 /// A listening socket in the hands of a test.
 class raw_door {
 public:
-  raw_door() : door_{std::get<listening_sockets>(listen_on({"127.0.0.1", 0}))} {}
+  raw_door() : door_{listen_on({"127.0.0.1", 0}).value()} {}
   ~raw_door() { ::close(socket()); }
   raw_door(const raw_door&) = delete;
   raw_door& operator=(const raw_door&) = delete;

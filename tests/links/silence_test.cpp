@@ -16,12 +16,12 @@ const link_identity node_two{"test", peer_id{2}, disk(2), 1, {20}};
 class black_hole {
 public:
   black_hole() {
-    const auto door = std::get<listening_sockets>(listen_on({"127.0.0.1", 0}));
+    const auto door = listen_on({"127.0.0.1", 0}).value();
     socket_ = door.sockets.front();
     port = door.port;
     REQUIRE(::listen(socket_, 0) == 0); // Shortens the queue.
     for (int i = 0; i < 4; ++i)
-      fill_.push_back(std::get<int>(begin_connect(numeric_addresses({"127.0.0.1", port}).at(0), link_options{})));
+      fill_.push_back(begin_connect(numeric_addresses({"127.0.0.1", port}).at(0), link_options{}).value());
   }
   ~black_hole() {
     for (const int socket : fill_)

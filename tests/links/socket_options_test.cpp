@@ -17,7 +17,7 @@ TEST_CASE("a link leaves its send buffer to the kernel, and bounds only the unse
   };
   raw_door door;
   const auto address = numeric_addresses({"127.0.0.1", door.port()}).at(0);
-  const int link = std::get<int>(begin_connect(address, {}));
+  const int link = begin_connect(address, {}).value();
   const auto accepted = door.accept();
   const int plain = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   REQUIRE(::connect(plain, reinterpret_cast<const sockaddr*>(&address.bytes), address.size) == 0);

@@ -144,11 +144,11 @@ std::string lasting_fault_for(mutant awake) {
 /// Replaces the run's faults. `path` begins at the top of the repository, where script/mutants runs.
 run_options with_plan(run_options run, const char* path) {
   auto plan = read_faults(path);
-  if (const auto* trouble = std::get_if<std::string>(&plan)) {
-    std::fprintf(stderr, "%s\n", trouble->c_str());
+  if (!plan) {
+    std::fprintf(stderr, "%s\n", plan.error().c_str());
     std::_Exit(2);
   }
-  run.plan = std::get<fault_plan>(std::move(plan));
+  run.plan = *std::move(plan);
   return run;
 }
 

@@ -65,7 +65,7 @@ TEST_CASE("A transfer stays with its node during the hand-over, since the next o
   const scratch_directory controls;
   const disk_faults disks{controls.path()};
   growing_cluster all{3, {"--segment-size", "1MiB"}, disks.program()};
-  const auto silent = std::get<listening_sockets>(listen_on({"127.0.0.1", 0}));
+  const auto silent = listen_on({"127.0.0.1", 0}).value();
   const auto at = to_string(all.node(all.await_level().value()).client) + ",127.0.0.1:" + std::to_string(silent.port);
   for (const std::uint64_t id : {1, 2, 3})
     disks.slow_down(peer_id{id}, 100ms); // The election then lasts for several polls.

@@ -66,9 +66,9 @@ struct placed_cluster {
   std::string change(const shard_change& wanted) {
     moved = copied = 0;
     const auto plan = plan_change(wanted, map(), facts, 3);
-    if (const auto* why = std::get_if<std::string>(&plan))
-      return *why;
-    apply(encode(std::get<shard_plan>(plan)));
+    if (!plan)
+      return plan.error();
+    apply(encode(*plan));
     return {};
   }
 
@@ -447,7 +447,7 @@ TEST_CASE("No plan sends shards to a node that is being drained, unless it is na
     CHECK(wanted_at_5() == 0);
   }
   SUBCASE("a rebalance") {
-    CHECK(why_undoes_drain({}, all.map(), all.roster).starts_with("node 5 is giving up its shards"));
+    CHECK(check_keeps_drain({}, all.map(), all.roster).error_or("").starts_with("node 5 is giving up its shards"));
     CHECK(all.change({.nodes = {peer_id{1}, peer_id{2}, peer_id{3}, peer_id{4}, peer_id{5}}}) == "");
     CHECK(wanted_at_5() > 0);
   }
@@ -456,7 +456,7 @@ TEST_CASE("No plan sends shards to a node that is being drained, unless it is na
 TEST_CASE("Below level 3, too, a rebalance of all nodes waits for a node that is being removed") {
   placed_cluster all{"----", std::nullopt, feature::shards};
   all.finishes_moves = false;
-  all.apply(encode(std::get<change_command>(resolve({.nodes = {peer_id{1}, peer_id{2}, peer_id{3}}}, all.roster, 3))));
+  all.apply(encode(resolve({.nodes = {peer_id{1}, peer_id{2}, peer_id{3}}}, all.roster, 3).value()));
   coordinator_options options;
   options.self = peer_id{1};
   coordinator node{options};

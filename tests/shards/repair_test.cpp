@@ -104,11 +104,10 @@ struct five_nodes {
   }
   [[nodiscard]] bool refuses(std::uint32_t group, std::string_view words, bool accepts_loss = true) const {
     const auto plan = plan_repair(group_id{group}, accepts_loss, facts());
-    const auto* why = std::get_if<std::string>(&plan);
-    return why != nullptr && why->find(words) != std::string::npos;
+    return !plan && plan.error().contains(words);
   }
   [[nodiscard]] give_up_command command_for(std::uint32_t group) const {
-    return std::get<give_up_command>(plan_repair(group_id{group}, true, facts()));
+    return plan_repair(group_id{group}, true, facts()).value();
   }
 
   shard_map map;

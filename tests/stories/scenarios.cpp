@@ -218,7 +218,7 @@ TEST_CASE("What fills a follower's disk is told from the follower's number") {
 
 TEST_CASE("A fault that somebody has to end is a line of a plan, too") {
   const auto read = parse_fault("at 1s crash 2 for good");
-  REQUIRE(std::holds_alternative<fault>(read));
-  CHECK(std::get<fault>(read).lasts == for_good);
-  CHECK(to_string(std::get<fault>(read)) == "at 1s crash 2 for good");
+  REQUIRE(read.has_value());
+  CHECK(read.value().lasts == for_good);
+  CHECK(to_string(read.value()) == "at 1s crash 2 for good");
 }

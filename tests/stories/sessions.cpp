@@ -34,7 +34,7 @@ operation_tally strike_leaders(std::uint64_t seed, const std::string& fault_name
       world.clients().ask_once(survivor);
       runtime.run_for(milliseconds{1});
     }
-    world.strike(std::get<fault>(parse_fault("at 0s " + fault_name + ' ' + std::to_string(leader) + " for 3s")));
+    world.strike(parse_fault("at 0s " + fault_name + ' ' + std::to_string(leader) + " for 3s").value());
     runtime.run_for(seconds{4});
     world.clients().let_ask(false);
     runtime.run_for(seconds{2});

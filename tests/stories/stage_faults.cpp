@@ -17,9 +17,7 @@ std::set<fault_kind> all_kinds() {
 
 /// What is wrong with a line; empty if nothing is.
 std::string trouble_with(const std::string& line) {
-  const auto parsed = parse_fault(line);
-  const auto* words = std::get_if<std::string>(&parsed);
-  return words == nullptr ? "" : *words;
+  return parse_fault(line).error_or("");
 }
 
 bool is_same(const way_quality& a, const way_quality& b) {
@@ -42,8 +40,8 @@ TEST_CASE("Every drawn plan is the same when it was written down and is read aga
     for (const auto& f : plan) {
       const auto line = to_string(f);
       const auto parsed = parse_fault(line);
-      REQUIRE_MESSAGE(std::holds_alternative<fault>(parsed), line << ": " << std::get<std::string>(parsed));
-      const auto& again = std::get<fault>(parsed);
+      REQUIRE_MESSAGE(parsed.has_value(), line << ": " << parsed.error_or(""));
+      const auto& again = parsed.value();
       CHECK(to_string(again) == line);
       CHECK(again.what == f.what);
       CHECK(again.at == f.at);
@@ -103,14 +101,14 @@ TEST_CASE("Lines of every kind are read as docs/reference/scenarios.md has them"
         "at 5s wipe 2 for 1s", "at 5s back-up 2", "at 5s put-back 2 for 1s", "at 6s slow-apply 3 for 1s",
         "at 7s clock 2 -1.5s for 3s", "at 8s raise 1", "at 8s downgrade 2 for 3s"}) {
     REQUIRE_MESSAGE(trouble_with(line).empty(), line << ": " << trouble_with(line));
-    met.insert(std::get<fault>(parse_fault(line)).what);
+    met.insert(parse_fault(line).value().what);
   }
   CHECK(met == all_kinds());
-  const auto short_one = std::get<fault>(parse_fault("  at\t2 pause 3")); // Seconds, and no time at all.
+  const auto short_one = parse_fault("  at\t2 pause 3").value(); // Seconds, and no time at all.
   CHECK(short_one.at == 2s);
   CHECK(short_one.lasts == 0s);
-  CHECK(std::get<fault>(parse_fault("at 1s pause 1 for good")).lasts == for_good);
-  const auto quality = std::get<fault>(parse_fault("at 3s way 1 -> 2 loss 7% delay 2ms..3ms unordered rate 9")).quality;
+  CHECK(parse_fault("at 1s pause 1 for good").value().lasts == for_good);
+  const auto quality = parse_fault("at 3s way 1 -> 2 loss 7% delay 2ms..3ms unordered rate 9").value().quality;
   CHECK(quality.loss_percent == 7);
   CHECK(quality.least_delay == 2ms);
   CHECK(quality.most_delay == 3ms);

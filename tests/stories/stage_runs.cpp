@@ -337,7 +337,7 @@ TEST_CASE("A plan of dozens of faults is shrunk to the few that matter, and thos
     std::istringstream lines{found.plan};
     for (std::string line; std::getline(lines, line);) {
       CHECK(to_string(run.plan).find(line + '\n') != std::string::npos);
-      small.plan.push_back(std::get<fault>(parse_fault(line)));
+      small.plan.push_back(parse_fault(line).value());
       CHECK(small.plan.back().at <= found.at);
     }
     // It breaks the run as it was planned, not only the shorter one that was looked at while shrinking.

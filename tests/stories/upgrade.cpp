@@ -20,7 +20,7 @@ public:
   }
 
   void run_for(duration span) { world_.runtime().run_for(span); }
-  void strike(const std::string& line) { world_.strike(std::get<fault>(parse_fault("at 0s " + line))); }
+  void strike(const std::string& line) { world_.strike(parse_fault("at 0s " + line).value()); }
   void heal() {
     world_.faults().end([](const fault&) { return true; });
   }

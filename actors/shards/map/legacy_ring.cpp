@@ -44,9 +44,8 @@ std::string controller::rebalance(const change_command& change) {
 
 placer::output placer::ring_of(const std::set<peer_id>& nodes, const shard_map& map, const membership& roster,
                                std::uint32_t replicas) {
-  auto change = resolve({.nodes = {nodes.begin(), nodes.end()}}, roster, replicas);
-  auto* command = std::get_if<change_command>(&change);
-  if (command == nullptr)
+  auto command = resolve({.nodes = {nodes.begin(), nodes.end()}}, roster, replicas);
+  if (!command)
     return {};
   command->based_on = map.configuration.number;
   return {encode(*command)};

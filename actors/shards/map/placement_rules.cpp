@@ -40,22 +40,22 @@ std::set<group_member> draining_members(const shard_map& map) {
   return draining;
 }
 
-std::string why_undoes_drain(const shard_change& change, const shard_map& map, const membership& roster) {
+std::expected<void, std::string> check_keeps_drain(const shard_change& change, const shard_map& map, const membership& roster) {
   if (change.what == shard_change::kind::rebalance && change.nodes.empty())
     for (const auto& each : draining_members(map))
       if (is_in_roster(roster, each))
-        return "node " + text(each.id) + " is giving up its shards, as for a removal; wait until they have moved. "
-            + "To keep it, name all nodes in the rebalance: TROUPE SHARD REBALANCE NODE ...";
+        return std::unexpected{"node " + text(each.id) + " is giving up its shards, as for a removal; wait until they have moved. "
+            + "To keep it, name all nodes in the rebalance: TROUPE SHARD REBALANCE NODE ..."};
   return {};
 }
 
-std::variant<change_command, std::string> resolve(const shard_change& change, const membership& roster,
+std::expected<change_command, std::string> resolve(const shard_change& change, const membership& roster,
                                                   std::uint32_t replicas) {
   change_command command{change.what, change.groups, {}, change.shard, replicas};
   for (const auto id : change.nodes) {
     const auto* member = roster.find(id);
     if (member == nullptr || member->is_invited())
-      return "node " + text(id) + (member == nullptr ? " is not a member" : " has not joined yet");
+      return std::unexpected{"node " + text(id) + (member == nullptr ? " is not a member" : " has not joined yet")};
     command.nodes.push_back({id, member->since});
   }
   if (change.what == shard_change::kind::rebalance && change.nodes.empty())
@@ -99,14 +99,14 @@ std::string why_unsafe(const member_change& change, const shard_map& map, const 
   return {};
 }
 
-std::variant<shard_plan, std::string> plan_change(const shard_change& change, shard_map map, cluster_facts facts,
+std::expected<shard_plan, std::string> plan_change(const shard_change& change, shard_map map, cluster_facts facts,
                                                   std::uint32_t replicas) {
   const bool drains = change.what == shard_change::kind::drain;
   const std::set<peer_id> named{change.nodes.begin(), change.nodes.end()};
   if (named.size() < change.nodes.size())
-    return "a node is named twice";
+    return std::unexpected{"a node is named twice"};
   if (drains && (named.empty() || map.configuration.joined.empty()))
-    return named.empty() ? "no node is named" : "the groups are not founded yet";
+    return std::unexpected{named.empty() ? "no node is named" : "the groups are not founded yet"};
   std::set<group_member> leaving;
   for (const auto& [id, group] : map.groups)
     for (const auto& each : group.members)
@@ -114,7 +114,7 @@ std::variant<shard_plan, std::string> plan_change(const shard_change& change, sh
         leaving.insert(each);
   for (const auto id : named)
     if (!facts.nodes.contains(id) && std::ranges::count(leaving, id, &group_member::id) == 0)
-      return "node " + text(id) + " is not a member, or has not joined yet";
+      return std::unexpected{"node " + text(id) + " is not a member, or has not joined yet"};
   for (const auto& each : draining_members(map))
     if (facts.has(each) && drains)
       facts.nodes.erase(each.id);
@@ -129,18 +129,18 @@ std::variant<shard_plan, std::string> plan_change(const shard_change& change, sh
   for (const auto id : map.configuration.joined)
     for (const auto& each : map.groups.at(id).members)
       if (!drains && map.notes.absent.contains(each.id))
-        return "node " + text(each.id)
-            + " is not connected, and not all its shards were repaired; start it, or remove it";
+        return std::unexpected{"node " + text(each.id)
+            + " is not connected, and not all its shards were repaired; start it, or remove it"};
   std::erase_if(facts.nodes, [&](const auto& each) { return !drains && map.notes.absent.contains(each.first); });
   replicas = map.replicas != 0 ? map.replicas : replicas;
   if (facts.nodes.size() < replicas)
-    return too_few_nodes(replicas, facts.nodes.size());
+    return std::unexpected{too_few_nodes(replicas, facts.nodes.size())};
   auto [plan, unplaced] = drains ? plan_successors(map, facts, leaving) : plan_rebalance(map, facts, replicas);
   if (unplaced > 0)
-    return text(unplaced) + " shards find no connected nodes with room in suitable zones; "
-        + "start the nodes that are down, add one, or raise a memory limit";
+    return std::unexpected{text(unplaced) + " shards find no connected nodes with room in suitable zones; "
+        + "start the nodes that are down, add one, or raise a memory limit"};
   if (!drains && !change.is_dry_run && !changes_placement(plan, map) && map.shards_to_move() > 0)
-    return rebalance_under_way(map);
+    return std::unexpected{rebalance_under_way(map)};
   return std::move(plan);
 }
 

@@ -7,8 +7,8 @@
 #include "messages/membership.hpp"
 #include "troupe/shards.hpp"
 
+#include <expected>
 #include <functional>
-#include <variant>
 
 namespace troupe::sharding {
 
@@ -19,11 +19,11 @@ namespace troupe::sharding {
 /// A silent node that re-replication has left out is not among them.
 [[nodiscard]] std::set<group_member> draining_members(const shard_map& map);
 
-/// Returns why a rebalance of all nodes must wait for a drain; empty if it need not.
-[[nodiscard]] std::string why_undoes_drain(const shard_change& change, const shard_map& map, const membership& roster);
+/// Fails if a rebalance of all nodes must wait for a drain.
+[[nodiscard]] std::expected<void, std::string> check_keeps_drain(const shard_change& change, const shard_map& map, const membership& roster);
 
 /// Names each node of `change` with its disk. Otherwise returns why it cannot.
-[[nodiscard]] std::variant<change_command, std::string> resolve(const shard_change& change, const membership& roster,
+[[nodiscard]] std::expected<change_command, std::string> resolve(const shard_change& change, const membership& roster,
                                                                 std::uint32_t replicas);
 
 /// Returns why a change of members would put shards at risk; empty if it does not.
@@ -31,7 +31,7 @@ namespace troupe::sharding {
                                      const std::function<replica_health(group_id, peer_id)>& health_of);
 
 /// Plans a rebalance or a drain. Otherwise returns why it cannot. `replicas` counts before the first rebalance.
-[[nodiscard]] std::variant<shard_plan, std::string> plan_change(const shard_change& change, shard_map map,
+[[nodiscard]] std::expected<shard_plan, std::string> plan_change(const shard_change& change, shard_map map,
                                                                 cluster_facts facts, std::uint32_t replicas);
 
 } // namespace troupe::sharding

@@ -117,32 +117,32 @@ bool is_repair_under_way(group_id group, const repair_facts& facts) {
                                   least_silence_of_survivor));
 }
 
-std::variant<give_up_command, std::string> plan_repair(group_id group, bool accepts_loss, const repair_facts& facts) {
+std::expected<give_up_command, std::string> plan_repair(group_id group, bool accepts_loss, const repair_facts& facts) {
   const auto& map = facts.map;
   const auto name = "group " + text(group);
   const auto is_connected = [&](peer_id id) { return facts.report_of(id) != nullptr; };
   if (facts.roster.members.empty() || !is_quorum(facts.roster.ids(), is_connected))
-    return "a repair needs a majority of group 0, and this node is connected to none; start more nodes, or see troupe "
-           "recover --help";
+    return std::unexpected{"a repair needs a majority of group 0, and this node is connected to none; start more nodes, or see troupe "
+           "recover --help"};
   if (!map.groups.contains(group))
-    return "there is no " + name + "; troupe shard status lists the groups";
+    return std::unexpected{"there is no " + name + "; troupe shard status lists the groups"};
   const auto has_majority = [&](group_id id, const group_census& census) {
     return 2 * census.voters > map.groups.at(id).members.size();
   };
   const auto asked = take_census(group, facts);
   // A node that has lost its power counts as connected for a few seconds.
   if (has_majority(group, asked))
-    return name + " still has its majority, "
+    return std::unexpected{name + " still has its majority, "
         + (connected_leader(group, asked, facts) != nobody
                ? "so it needs no repair; see troupe status"
-               : std::string{"but no leader"} + phrases::try_again + ", and see troupe status");
+               : std::string{"but no leader"} + phrases::try_again + ", and see troupe status")};
   if (!has_or_gets_shards(group, map))
-    return name + " holds no shards, so it needs no repair";
+    return std::unexpected{name + " holds no shards, so it needs no repair"};
   if (!has_feature(facts.level, feature::unsafe_recovery))
-    return "a repair needs feature level 3; run troupe upgrade finish, or see troupe recover --help";
+    return std::unexpected{"a repair needs feature level 3; run troupe upgrade finish, or see troupe recover --help"};
   const auto& lost = asked.silent;
   if (auto why = why_not_lost(lost, facts); !why.empty())
-    return why;
+    return std::unexpected{why};
   give_up_command command{map.configuration.number, {}};
   const auto is_lost = [&](const group_member& each) { return std::ranges::count(lost, each) > 0; };
   for (const auto& [id, each] : map.groups) {
@@ -154,22 +154,22 @@ std::variant<give_up_command, std::string> plan_repair(group_id group, bool acce
     if (id != group && !(falls_with_them && has_or_gets_shards(id, map)))
       continue;
     if (const auto leader = connected_leader(id, census, facts); leader != nobody)
-      return "node " + text(leader) + " still leads group " + text(id) + phrases::try_again + ", and see troupe status";
+      return std::unexpected{"node " + text(leader) + " still leads group " + text(id) + phrases::try_again + ", and see troupe status"};
     const auto survivor = choose_survivor(id, census, facts);
     if (!survivor)
-      return "a member of group " + text(id) + " has not opened its replica yet" + phrases::try_again
-          + ", and see troupe status";
+      return std::unexpected{"a member of group " + text(id) + " has not opened its replica yet" + phrases::try_again
+          + ", and see troupe status"};
     command.groups[id] = {*survivor,
                           TROUPE_MUTANT(recovery_without_fencing) ? std::vector<group_member>{} : census.silent};
     if (census.connected.size() == each.members.size())
       command.renewed.insert(id);
   }
   if (!accepts_loss)
-    return loss_in_words(command, lost, map);
+    return std::unexpected{loss_in_words(command, lost, map)};
   for (const auto& each : lost)
     if (!facts.is_silent_for(each.id, least_silence))
-      return "node " + text(each.id) + " counts as lost only after " + std::to_string(least_silence.count())
-          + " seconds of silence, since it may be restarting" + phrases::try_again + " then";
+      return std::unexpected{"node " + text(each.id) + " counts as lost only after " + std::to_string(least_silence.count())
+          + " seconds of silence, since it may be restarting" + phrases::try_again + " then"};
   return command;
 }
 

@@ -8,8 +8,8 @@
 #include "messages/membership.hpp"
 
 #include <chrono>
+#include <expected>
 #include <functional>
-#include <variant>
 
 namespace troupe::sharding {
 
@@ -39,7 +39,7 @@ struct repair_facts {
 
 /// Returns the command that repairs `group`, or why there is none. Without `accepts_loss` it returns what may be lost.
 /// The command also gives up the other groups that the lost nodes leave without a majority.
-[[nodiscard]] std::variant<give_up_command, std::string> plan_repair(group_id group, bool accepts_loss,
+[[nodiscard]] std::expected<give_up_command, std::string> plan_repair(group_id group, bool accepts_loss,
                                                                      const repair_facts& facts);
 
 } // namespace troupe::sharding

@@ -39,11 +39,11 @@ bool await_condition(stop_signals& signals, const pod_condition& missing) {
 /// The name of a new pod is unknown for a while, or still leads to its predecessor's address.
 std::string missing_name(const endpoint& own) {
   const auto opened = listen_on({own.host, 0});
-  if (const auto* why = std::get_if<std::string>(&opened))
+  if (!opened)
     return fmt::format("event=waiting_for_name name={} why={} remedy=\"if this lasts, check that the headless Service "
                        "exists and has publishNotReadyAddresses\"",
-                       own.host, in_log_quotes(*why));
-  std::ranges::for_each(std::get<listening_sockets>(opened).sockets, ::close);
+                       own.host, in_log_quotes(opened.error()));
+  std::ranges::for_each(opened->sockets, ::close);
   return {};
 }
 
@@ -52,22 +52,22 @@ std::string ticket_path(const node_settings& settings) {
 }
 
 /// Returns the ticket in the data directory, or why there is none for this node.
-std::variant<join_ticket, std::string> read_pod_ticket(const node_settings& settings) {
+std::expected<join_ticket, std::string> read_pod_ticket(const node_settings& settings) {
   const auto contents = read_plain_file(ticket_path(settings));
   if (contents.wrong)
-    return *contents.wrong;
+    return std::unexpected{*contents.wrong};
   auto ticket = parse_ticket(contents.text);
   if (!ticket)
-    return "it holds no ticket";
+    return std::unexpected{"it holds no ticket"};
   if (ticket->id != settings.id || name_without_shards(ticket->cluster) != settings.cluster)
-    return fmt::format("it is for node {} of the cluster {}", ticket->id.value(), ticket->cluster);
+    return std::unexpected{fmt::format("it is for node {} of the cluster {}", ticket->id.value(), ticket->cluster)};
   return std::move(*ticket);
 }
 
 std::string missing_ticket(node_settings& settings) {
   auto read = read_pod_ticket(settings);
-  if (auto* ticket = std::get_if<join_ticket>(&read))
-    settings.ticket = std::move(*ticket);
+  if (read)
+    settings.ticket = *std::move(read);
   const auto noted = data_directory::read_identity(*real_file_system(), settings.data_directory);
   if (settings.ticket || !noted || !noted->is_refused || noted->founding == founding_step::founded)
     return {};
@@ -79,7 +79,7 @@ std::string missing_ticket(node_settings& settings) {
       : "give this pod that volume. " + lost_disk_remedy(settings.id, false);
   return fmt::format(
       "event=waiting_for_ticket why={} remedy={}",
-      in_log_quotes("the members know this node with another volume, and " + path + ": " + std::get<std::string>(read)),
+      in_log_quotes("the members know this node with another volume, and " + path + ": " + read.error()),
       in_log_quotes(remedy));
 }
 
@@ -91,9 +91,8 @@ bool prepare_pod(node_settings& settings, stop_signals& signals) {
 }
 
 bool has_new_ticket(const node_settings& settings) {
-  const auto read = read_pod_ticket(settings);
-  const auto* ticket = std::get_if<join_ticket>(&read);
-  return ticket != nullptr && (!settings.ticket || settings.ticket->secret != ticket->secret);
+  const auto ticket = read_pod_ticket(settings);
+  return ticket && (!settings.ticket || settings.ticket->secret != ticket->secret);
 }
 
 } // namespace troupe

@@ -45,7 +45,7 @@ std::string why_unplayable(const scenario& story) {
   if (story.knobs.nodes > 9 || story.knobs.value_bytes > 4096 || story.knobs.operations_per_second > 1000
       || std::ranges::any_of(story.scenes, asks_much))
     return "the page shows at most 9 nodes, values of 4096 bytes, and 1000 operations a line or second; use troupe sim";
-  return validate(story.knobs.peers);
+  return validate(story.knobs.peers).error_or("");
 }
 
 session::session(scenario story, bool with_bug) : story_{std::move(story)}, has_bug_{with_bug} {

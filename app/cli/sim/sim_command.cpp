@@ -234,9 +234,9 @@ prepared_command prepare_simulation(const sim_settings& settings) {
     if (file.wrong)
       return wrong("--plan: cannot read the plan " + settings.plan + ": " + *file.wrong);
     auto read = parse_faults(file.text, settings.plan);
-    if (const auto* words = std::get_if<std::string>(&read))
-      return wrong("--plan: " + *words);
-    plan = std::get<fault_plan>(std::move(read));
+    if (!read)
+      return wrong("--plan: " + read.error());
+    plan = *std::move(read);
   }
   return [&settings, options, plan] { return simulation{settings, options, plan}.run(); };
 }

@@ -75,9 +75,9 @@ TEST_CASE("a node learns from a snapshot what it holds, and that all members kno
   auto before = debugged{};
   before.asks("RPUSH list a b");
   fake_gateway loaded;
-  CHECK_FALSE(loaded.core.node().has_new_forms);
+  loaded.core.node().level = 0;
   loaded.store.load(*before.house.store.save());
-  CHECK(loaded.core.node().has_new_forms);
+  CHECK(loaded.core.node().level == 1);
   CHECK(loaded.figures().keys[0] == 1);
 }
 

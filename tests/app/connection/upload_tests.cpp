@@ -264,15 +264,13 @@ TEST_CASE("SET keeps the gathered bytes where they are") {
   CHECK((all.at(0).find("k")->value().data() == gathered.bytes.data()));
 }
 
-TEST_CASE("A cluster that could go back to release 0.1 writes no piece") {
+TEST_CASE("A cluster that release 0.1 has founded writes pieces, too") {
   uploading_node node;
   node.core.node().level = 1;
   node.core.node().members.cluster_id = 0;
   CHECK_EQ(node.asks(node.writer, request({"SET", "k", value_of(200)})), "+OK\r\n");
-  CHECK(testing::dump(node.store).starts_with("TKV2"));
-  CHECK_EQ(node.asks(node.writer, "RPUSH newer command\r\n"), ":1\r\n");
-  CHECK_EQ(node.asks(node.writer, request({"SET", "k", value_of(200)})), "+OK\r\n");
   CHECK(node.pieces() == sizes{160, 40});
+  CHECK_FALSE(testing::dump(node.store).starts_with("TKV2"));
 }
 
 TEST_CASE("The pieces of a client that hangs up are dropped") {
