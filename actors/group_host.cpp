@@ -33,7 +33,6 @@ Reply ask_host(const caf::actor& whom, auto request, Reply otherwise) {
 change_result ask_for_change(const caf::actor& whom, auto request) {
   auto result =
       ask_host(whom, std::move(request), change_outcome{{change_result::kind::unknown, host_has_stopped}}).result;
-  result.why = with_library_names(std::move(result.why));
   return result;
 }
 
@@ -99,10 +98,8 @@ struct group_host::inside {
   std::once_flag stopped;
 
   inside(caf::actor_system& system, const node_config& config)
-      : access{&system, config, {}, {}, config.http ? config.http(config) : nullptr}, running{system, *files,
-                                                                                              options_of_host(config),
-                                                                                              nullptr,
-                                                                                              end_handler_of(config), extension} {
+      : access{&system, config, {}, {}, config.http ? config.http(config) : nullptr},
+        running{system, *files, options_of_host(config), nullptr, end_handler_of(config), extension} {
     access.keeper = extension->keeper();
     access.acceptor = running.acceptor();
     if (access.observer)
@@ -133,7 +130,7 @@ group_host::group_host(caf::actor_system& system, const group_host_config& confi
   try {
     inside_ = std::make_unique<inside>(system, complete);
   } catch (...) {
-    rethrow_renamed();
+    rethrow_naming_thread_limits();
   }
 }
 

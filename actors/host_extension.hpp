@@ -35,8 +35,9 @@ public:
 
   void prepare_peer(caf::actor_system& system, const membership& /*members*/, peer_parts& first,
                     level_parts& levels) override {
-    node_.emplace(system, groups::host_parts{first.self, levels.session, first.options, first.where, first.on_fatal,
-                                             std::move(parts_.list), std::move(parts_.check_kind)});
+    node_.emplace(system,
+                  groups::host_parts{first.self, levels.session, first.options, first.where, first.on_fatal,
+                                     std::move(parts_.list), std::move(parts_.check_kind)});
     node_->prepare(first, levels);
   }
 

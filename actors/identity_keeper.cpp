@@ -1,5 +1,6 @@
 #include "actors/identity_keeper.hpp"
 
+#include "actors/founding/founder.hpp"
 #include "actors/link/loopback_name.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
@@ -9,6 +10,7 @@
 #include "actors/loop/outbox.hpp"
 #include "actors/members/remedies.hpp"
 #include "actors/support/log_throttle.hpp"
+#include "messages/terms.hpp"
 #include "persistence/errors.hpp"
 
 #include <exception>
@@ -42,9 +44,8 @@ constexpr auto end_without_record = std::chrono::seconds{5};
 
 constexpr auto warn_of_join_every = std::chrono::seconds{5};
 
-using keeper_actor =
-    link_listener::extend<reacts_to<members_committed>, reacts_to<store_promise>, reacts_to<link_due>,
-                          reacts_to<founding_due>, reacts_to<node_attached>>;
+using keeper_actor = link_listener::extend<reacts_to<members_committed>, reacts_to<store_promise>, reacts_to<link_due>,
+                                           reacts_to<founding_due>, reacts_to<node_attached>>;
 
 /// Tells the node why it is refused. If that is final, Raft stops in all groups, and the links close.
 void pass_refusal(auto& from, const node_attached& to, const node_refused& refusal) {
@@ -59,8 +60,8 @@ class identity_keeper : public seam::actor<keeper_actor::base> {
 public:
   identity_keeper(caf::actor_config& config, std::shared_ptr<data_directory> directory, node_end_handler on_end,
                   endpoint listen, std::vector<member_info> members)
-      : actor{config}, directory_{std::move(directory)}, on_end_{std::move(on_end)},
-        listen_{std::move(listen)}, members_{std::move(members)} {
+      : actor{config}, directory_{std::move(directory)}, on_end_{std::move(on_end)}, listen_{std::move(listen)},
+        members_{std::move(members)} {
     watch_exceptions(*this);
   }
 
@@ -177,7 +178,7 @@ private:
   void note(const membership& members) {
     const auto* before = directory_->changed_members().find(directory_->identity().node);
     if (const auto* own = members.find(directory_->identity().node); own && before && own->address != before->address)
-      logs().warn("event=moved address={0} remedy=\"restart this node with --listen {0}\"", own->address);
+      logs().warn("event=moved address={0} remedy=\"restart this node with {1}{0}\"", own->address, terms().listen_at);
     directory_->remember_members(members);
     for (const auto& [id, each] : members.members)
       if (const auto address = parse_endpoint(each.address); address && each.is_invited())
@@ -302,7 +303,8 @@ std::string warn_if_on_loopback(const endpoint& listen, const std::map<peer_id, 
 identity_actors spawn_identity_keeper(caf::actor_system& system, const std::shared_ptr<data_directory>& directory,
                                       const node_end_handler& on_end, const endpoint& listen,
                                       const std::vector<member_info>& members) {
-  const keeper_actor keeper = system.spawn<with_log_label<identity_keeper>, caf::detached>(directory, on_end, listen, members);
+  const keeper_actor keeper =
+      system.spawn<with_log_label<identity_keeper>, caf::detached>(directory, on_end, listen, members);
   return {spawn_on_loop<keeper_guard>(system, keeper, directory->uuid(), on_end), caf::actor_cast<caf::actor>(keeper)};
 }
 

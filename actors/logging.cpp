@@ -1,7 +1,6 @@
 #include "actors/logging.hpp"
 
 #include "actors/log_quotes.hpp"
-#include "messages/library_names.hpp"
 #include "persistence/host_process.hpp"
 
 #include <spdlog/sinks/stdout_sinks.h>
@@ -41,8 +40,6 @@ std::shared_ptr<spdlog::logger>& present() {
   return logger;
 }
 
-bool has_server_names = false;
-
 /// Returns `text` as the value of a pair: in quotes, unless it is a plain word.
 std::string as_log_value(std::string_view text) {
   const auto is_plain = [](char c) {
@@ -63,10 +60,6 @@ std::string_view missing_pairs(std::string_view line, std::string_view label) {
 
 void labelled_logger::write(spdlog::level::level_enum level, fmt::string_view format, fmt::format_args args) const {
   auto line = fmt::vformat(format, args);
-  // The value of `what` is a program's own exception, and stays as it is.
-  const bool quotes_program = std::string_view{format.data(), format.size()}.ends_with(" what={}");
-  if (!has_server_names && !quotes_program)
-    line = with_library_names(std::move(line));
   if (const auto label = log_scope::label())
     if (const auto pairs = missing_pairs(line, *label); !pairs.empty())
       (line += ' ') += pairs;
@@ -85,10 +78,6 @@ log_label group_label(group_id group) {
 
 void print_fatal(const std::string& words, const log_label& label) {
   print_to_stderr("troupe: " + words + (label ? " (" + *label + ")\n" : "\n"));
-}
-
-void log_server_names() {
-  has_server_names = true;
 }
 
 labelled_logger logs() {

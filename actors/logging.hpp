@@ -83,8 +83,4 @@ std::shared_ptr<spdlog::logger> exchange_logs(std::shared_ptr<spdlog::logger> lo
 /// Where to log: what `log_to` was given last, or stderr.
 [[nodiscard]] labelled_logger logs();
 
-/// Keeps the server's flags and verbs in the log. The server calls it before it makes its node.
-/// Otherwise each line gets the library's names.
-void log_server_names();
-
 } // namespace troupe

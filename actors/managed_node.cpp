@@ -146,7 +146,7 @@ struct node::inside {
     if (observer)
       observer->attach(system, *running, clients);
   } catch (...) {
-    rethrow_renamed();
+    rethrow_naming_thread_limits();
   }
 
   inside(const group_host& host, group_id id, const std::shared_ptr<state_machine>& machine,
@@ -250,7 +250,6 @@ struct node::inside {
     shard_result result{change_result::kind::unknown, "the node has stopped"};
     self->request(shards, caf::infinite, request)
         .receive([&](shard_result& answer) { result = std::move(answer); }, [](const caf::error&) {});
-    result.why = with_library_names(std::move(result.why));
     return result;
   }
 };
@@ -357,7 +356,7 @@ log_index node::restore(const std::string& path, const std::map<peer_id, std::st
                         const std::string& cluster, const state_machine* program) try {
   return restore_node_backup(*real_file_system(), path, directories, cluster, program);
 } catch (...) {
-  rethrow_renamed();
+  rethrow_naming_thread_limits();
 }
 
 std::string node::listening_at() const {

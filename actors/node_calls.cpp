@@ -5,7 +5,6 @@
 #include "actors/members/remedies.hpp"
 #include "actors/members/transfer_result.hpp"
 #include "actors/peer/policies/handover_wait.hpp"
-#include "messages/library_names.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -15,12 +14,10 @@
 namespace troupe {
 
 peer_state for_embedder(peer_state state) {
-  state.why_refused = with_library_names(std::move(state.why_refused));
   if (!state.why_refused.empty())
     state.waits_for = state.why_refused;
   else if (state.waits_for.empty())
     state.waits_for = why_not_joined(state.id, state.members);
-  state.waits_for = with_library_names(std::move(state.waits_for));
   return state;
 }
 
@@ -75,20 +72,19 @@ change_result transfer_leadership(const peer_actor& peer, const node_config& con
   self->request(peer, caf::infinite, hand_over{to})
       .receive([&](std::string& words) { why_not = std::move(words); }, [](const caf::error&) {});
   if (!why_not.empty())
-    return {change_result::kind::not_done, with_library_names(why_not)};
+    return {change_result::kind::not_done, why_not};
   return result_of_transfer(to, await_successor(peer, config));
 }
 
 change_result change_members_at(const node_actor& node, const node_config& config, const member_change& change) {
   const auto prepared = prepare(change, config.insecure || config.tls == tls_mode::require);
   if (!prepared.wrong.empty())
-    return {change_result::kind::not_done, with_library_names(prepared.wrong)};
+    return {change_result::kind::not_done, prepared.wrong};
   const blocking_caller self{node.home_system()};
   change_result result{change_result::kind::unknown, "the node has stopped"};
   self->request(node, caf::infinite, prepared.request)
       .receive([&](const change_outcome& outcome) { result = prepared.result_of(outcome, config.cluster); },
                [](const caf::error&) {});
-  result.why = with_library_names(std::move(result.why));
   return result;
 }
 

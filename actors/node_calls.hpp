@@ -7,8 +7,7 @@
 
 namespace troupe {
 
-/// Returns `state` as an embedding program gets it. Its `waits_for` has the library's names, and also covers a join
-/// and a refusal.
+/// Returns `state` as an embedding program gets it. Its `waits_for` also covers a join and a refusal.
 [[nodiscard]] peer_state for_embedder(peer_state state);
 
 /// Returns the first known leader that is not `other_than`. Returns `nobody` after `timeout`, or if the peer stops.

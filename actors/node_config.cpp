@@ -73,9 +73,10 @@ node_config with_ticket(node_config config) {
   config.id = ticket->id;
   check_cluster_name(config, *ticket);
   require_setting(shards_in_name(ticket->cluster) == shards_in_name(config.cluster),
-          "ticket is for the cluster \"" + ticket->cluster + "\", which has another number of shards");
+                  "ticket is for the cluster \"" + ticket->cluster + "\", which has another number of shards");
   require_setting(has_groups_in_name(ticket->cluster) == has_groups_in_name(config.cluster),
-          has_groups_in_name(ticket->cluster) ? "ticket is for a group_host" : "ticket is for a node, and no group_host");
+                  has_groups_in_name(ticket->cluster) ? "ticket is for a group_host"
+                                                      : "ticket is for a node, and no group_host");
   config.cluster = ticket->cluster;
   return config;
 }
@@ -98,26 +99,28 @@ node_config with_working_limits(node_config config) {
 void require_sound(const node_config& config) {
   require_setting(config.id != nobody, "id is 0, which is nobody; a node's id is from 1");
   require_setting(config.peers.contains(config.id) || !config.ticket.empty(),
-          "peers does not name this node, " + std::to_string(config.id.value()));
+                  "peers does not name this node, " + std::to_string(config.id.value()));
   require_setting(!config.peers.contains(nobody), "peers names 0, which is nobody");
   require_setting(!config.data_directory.empty(), "data_directory is empty");
   require_setting(!config.cluster.empty(), "cluster is empty");
   require_setting(config.tls != tls_mode::off || config.certificates.certificate.empty(),
-          "certificates are given, and tls is off; set it to tls_mode::require");
+                  "certificates are given, and tls is off; set it to tls_mode::require");
   require_setting(config.max_feature_level <= highest_feature_level,
-          "max_feature_level (" + std::to_string(config.max_feature_level) + ") must be at most "
-              + std::to_string(highest_feature_level));
+                  "max_feature_level (" + std::to_string(config.max_feature_level) + ") must be at most "
+                      + std::to_string(highest_feature_level));
   require_setting((config.reads.what == read_policy::kind::stale) == (config.reads.max_age > duration::zero()),
-          "reads.max_age must be positive for stale reads, and 0 for all others");
+                  "reads.max_age must be positive for stale reads, and 0 for all others");
   constexpr auto least_segment = std::size_t{4} << 10;
   constexpr auto most_segment = std::size_t{1} << 30;
   require_setting(config.segment_bytes >= least_segment && config.segment_bytes <= most_segment,
-          "segment_bytes (" + std::to_string(config.segment_bytes) + ") must be from 4 KiB to 1 GiB");
+                  "segment_bytes (" + std::to_string(config.segment_bytes) + ") must be from 4 KiB to 1 GiB");
   if (const auto sound = validate(config.options); !sound)
     throw std::invalid_argument{"node_config: options: " + sound.error()};
   const auto& limits = config.options.limits;
-  require_setting(limits.request_bytes <= largest_message_bytes, "options.limits.request_bytes must be from 1 to 32 MiB");
-  require_setting(limits.proposal_bytes <= largest_message_bytes, "options.limits.proposal_bytes must be from 1 to 32 MiB");
+  require_setting(limits.request_bytes <= largest_message_bytes,
+                  "options.limits.request_bytes must be from 1 to 32 MiB");
+  require_setting(limits.proposal_bytes <= largest_message_bytes,
+                  "options.limits.proposal_bytes must be from 1 to 32 MiB");
   const auto& gather = config.gather;
   for (const auto& [bytes, name, least] : {std::tuple{gather.lot_bytes, "lot_bytes", std::size_t{1}},
                                            {gather.waiting_bytes, "waiting_bytes", 1},
@@ -125,11 +128,12 @@ void require_sound(const node_config& config) {
                                            {gather.lot_answer_bytes, "lot_answer_bytes", 1},
                                            {gather.answer_bytes, "answer_bytes", 1}})
     require_setting(bytes >= least,
-            std::string{"gather."} + name + " must be at least " + std::to_string(least) + ": nothing could ever pass");
+                    std::string{"gather."} + name + " must be at least " + std::to_string(least)
+                        + ": nothing could ever pass");
   require_setting(config.gather.lot_bytes <= limits.proposal_bytes,
-          "gather.lot_bytes (" + std::to_string(config.gather.lot_bytes)
-              + ") must be at most options.limits.proposal_bytes (" + std::to_string(limits.proposal_bytes)
-              + "): a full batch would always be refused");
+                  "gather.lot_bytes (" + std::to_string(config.gather.lot_bytes)
+                      + ") must be at most options.limits.proposal_bytes (" + std::to_string(limits.proposal_bytes)
+                      + "): a full batch would always be refused");
 }
 
 tls::shared_credentials credentials_of(const node_config& config) {
@@ -138,19 +142,22 @@ tls::shared_credentials credentials_of(const node_config& config) {
 
 void check_client_access(const node_config& config, bool is_replicated_actor) {
   const auto& [listen, certificates, max_connections] = config.clients;
-  require_setting(!listen.empty() || certificates.empty(), "clients.certificates are given, but clients.listen is empty");
+  require_setting(!listen.empty() || certificates.empty(),
+                  "clients.certificates are given, but clients.listen is empty");
   if (listen.empty())
     return;
   require_setting(is_replicated_actor, "clients is only for a replicated actor that is on no group_host");
   const auto where = parse_address("clients.listen", listen);
   require_setting(max_connections > 0, "clients.max_connections must be at least 1");
   require_setting(certificates.empty() || config.tls != tls_mode::off,
-          "clients.certificates need node_config::tls and node_config::certificates");
-  require_setting(!certificates.empty() || config.tls != tls_mode::require,
-          "clients.certificates is empty, so no client could connect. Name the client certificates that troupe cert makes");
+                  "clients.certificates need node_config::tls and node_config::certificates");
+  require_setting(
+      !certificates.empty() || config.tls != tls_mode::require,
+      "clients.certificates is empty, so no client could connect. Name the client certificates that troupe cert makes");
   for (const auto& name : certificates)
     require_setting(!name.empty() && !name.contains('/'),
-            "clients.certificates has \"" + name + "\"; give each certificate's NAME, as in troupe://CLUSTER/client/NAME");
+                    "clients.certificates has \"" + name
+                        + "\"; give each certificate's NAME, as in troupe://CLUSTER/client/NAME");
   if (!is_loopback(where) && !config.insecure && config.tls != tls_mode::require)
     throw listen_error{"refusing to listen for clients on " + listen
                        + ": other machines can reach this address, and could run every command; listen on a loopback "
@@ -171,23 +178,20 @@ node_config node_config::of(std::uint64_t id, std::string directory, const std::
   return config;
 }
 
-node_config for_start(node_config config) try {
+node_config for_start(node_config config) {
   config = with_working_limits(with_ticket(std::move(config)));
   auto& [certificate, key, ca, crl] = config.certificates;
   for (auto* path : {&config.data_directory, &certificate, &key, &ca, &crl})
     if (!path->empty())
       *path = std::filesystem::absolute(*path).string();
   return config;
-} catch (...) {
-  rethrow_renamed();
 }
 
 log_label label_of(const node_config& config) {
   return node_label(name_without_shards(config.cluster), config.id);
 }
 
-void set_levels(node_options& options, const node_config& config, const node_program& program,
-                feature_level least) {
+void set_levels(node_options& options, const node_config& config, const node_program& program, feature_level least) {
   const auto* machine = program.machine;
   const auto of_machine = machine != nullptr ? machine->highest_program_version() : program_version{1};
   const auto known = program.shards != nullptr ? program.shards->highest_program_version() : of_machine;
@@ -200,7 +204,8 @@ void set_levels(node_options& options, const node_config& config, const node_pro
   auto needed = least;
   const auto need = [&](feature_level level, const std::string& who_needs) {
     require_setting(most >= level,
-            who_needs + " feature level " + std::to_string(level) + "; raise max_feature_level, or leave it out");
+                    who_needs + " feature level " + std::to_string(level)
+                        + "; raise max_feature_level, or leave it out");
     needed = std::max(needed, level);
   };
   if (config.options.times.read_lease != duration::zero())
@@ -248,7 +253,6 @@ node_options checked_options(const node_config& config, const node_program& prog
 
 node_end_handler end_handler_of(const node_config& config) {
   return [then = config.on_end ? config.on_end : end_process(label_of(config))](node_end end) {
-    end.words = with_library_names(std::move(end.words));
     ::on_exit([](int code, void*) { own_exit_code = code; }, nullptr); // It runs before the static destructors.
     is_in_on_end = true;
     then(end);
@@ -264,7 +268,7 @@ void finish_exit_in_on_end() {
 }
 
 void renew_certificates(const node_config& config, const acceptor_actor& acceptor, node_observer* observer,
-                        const caf::actor& clients) try {
+                        const caf::actor& clients) {
   if (const auto loaded = credentials_of(config)) {
     caf::anon_send(acceptor, credentials_reloaded{loaded});
     if (clients)
@@ -272,17 +276,15 @@ void renew_certificates(const node_config& config, const acceptor_actor& accepto
     if (observer != nullptr)
       observer->renew(loaded);
   }
-} catch (...) {
-  rethrow_renamed();
 }
 
 log_index node::adopt_state(const node_config& config, state_machine& machine) try {
   require_setting(config.peers.size() == 1 && config.ticket.empty(),
-          "adopt_state makes a cluster of one; name only this node in peers, and give no ticket");
+                  "adopt_state makes a cluster of one; name only this node in peers, and give no ticket");
   require_sound(with_working_limits(config));
   return found_on_state(*real_file_system(), config, machine);
 } catch (...) {
-  rethrow_renamed();
+  rethrow_naming_thread_limits();
 }
 
 } // namespace troupe

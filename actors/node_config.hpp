@@ -4,8 +4,7 @@
 
 #include "actors/running_node.hpp"
 #include "actors/support/log_scope.hpp"
-#include "messages/library_names.hpp"
-#include "persistence/library_errors.hpp"
+#include "persistence/thread_shortage.hpp"
 #include "troupe/node.hpp"
 
 #include <string>

@@ -30,7 +30,8 @@ public:
     };
     replicas_ = std::make_shared<replica_directory>(files, directory, replica_log_, open);
     const auto shard = setup_.factory->make(0);
-    check_and_record_layouts(files, directory + "/shard-layout", *shard, used, setup_.factory->highest_program_version());
+    check_and_record_layouts(files, directory + "/shard-layout", *shard, used,
+                             setup_.factory->highest_program_version());
     record_message_layouts(files, directory + "/shard-message-layout", *shard);
     replicas_->open_all();
   }
@@ -41,8 +42,9 @@ public:
   void prepare_peer(caf::actor_system& system, const membership& members, peer_parts& first,
                     level_parts& levels) override {
     const group_member self{first.self, members.find(first.self)->since};
-    node_.emplace(system, sharding::shard_node_parts{self, levels.session.boot, setup_, first.options, first.where,
-                                                     first.on_fatal});
+    node_.emplace(
+        system,
+        sharding::shard_node_parts{self, levels.session.boot, setup_, first.options, first.where, first.on_fatal});
     first.machine = node_->root_machine(std::move(first.machine));
   }
 

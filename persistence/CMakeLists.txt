@@ -5,7 +5,7 @@ target_link_libraries(troupe_persistence PUBLIC troupe_messages)
 target_precompile_headers(troupe_persistence REUSE_FROM troupe_messages)
 troupe_unity_by_folder(troupe_persistence)
 troupe_setup_part(troupe_persistence "^(data_directory|disk_identity|errors|first_start|given_up|good_part|inspected_\
-|library_errors|log_(dump|inspection|opening)|loss|new_|node_backup|readable_part|recovered_mark|replica_directory\
+|log_(dump|inspection|opening)|loss|new_|node_backup|readable_part|recovered_mark|replica_directory\
 |skipped_damage|unused_log)")
 
 # The checks for users' own stores. The library has them; the program does not need them.

@@ -3,6 +3,7 @@
 #include "messages/host_name.hpp"
 #include "messages/shard_map.hpp"
 #include "messages/mutant.hpp"
+#include "messages/terms.hpp"
 #include "persistence/given_up.hpp"
 #include "persistence/readable_part.hpp"
 #include "persistence/segment.hpp"
@@ -402,20 +403,18 @@ void data_directory::require_ours(const std::string& cluster, peer_id node, cons
   if (const auto shards = shards_in_name(content_.cluster); shards != shards_in_name(cluster))
     throw storage_error{path_,
                         "belongs to cluster \"" + content_.cluster + "\"; asked for was cluster \"" + cluster + "\". "
-                            + (shards != 0 ? "Start it with --sharded"
-                                           : "Leave --sharded out: sharding is chosen at founding. To shard this "
-                                             "cluster's data, start new nodes on empty directories with --sharded, and "
-                                             "fill them with troupe restore --at"),
+                            + (shards != 0 ? terms().start_sharded
+                                           : terms().start_unsharded),
                         damage::none};
   if (content_.cluster != cluster)
     throw storage_error{path_,
                         "belongs to cluster \"" + content_.cluster + "\"; asked for was cluster \"" + cluster
-                            + "\". Use --cluster " + name_without_shards(content_.cluster) + ", or another directory",
+                            + "\". Use " + terms().cluster_is + name_without_shards(content_.cluster) + ", or another directory",
                         damage::none};
   if (content_.node != node)
     throw storage_error{path_,
                         "belongs to node " + std::to_string(content_.node.value()) + "; asked for was node "
-                            + std::to_string(node.value()) + ". Use --id " + std::to_string(content_.node.value())
+                            + std::to_string(node.value()) + ". Use " + terms().id_is + std::to_string(content_.node.value())
                             + ", or another directory",
                         damage::none};
   if (content_.changed_members.has_removed(content_.disk))
@@ -425,10 +424,10 @@ void data_directory::require_ours(const std::string& cluster, peer_id node, cons
                         "belongs to a cluster of nodes " + list_of(content_.members) + "; asked for were nodes "
                             + list_of(members)
                             + (content_.founding == founding_step::agreed
-                                   ? ". They have agreed to found it together: name the same nodes in --peers; or, if "
+                                   ? ". They have agreed to found it together: name the same nodes in " + terms().peers + "; or, if "
                                      "the cluster has never served, start all nodes on new data directories"
-                                   : ". Members change by troupe member, and another list would elect leaders that lack "
-                                     "what was acknowledged: name the same nodes in --peers, and then use troupe member add or remove"),
+                                   : ". Members change by " + terms().change_members + ", and another list would elect leaders that lack "
+                                     "what was acknowledged: name the same nodes in " + terms().peers + ", and then use " + terms().add_or_remove),
                         damage::none};
 }
 

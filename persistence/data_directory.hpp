@@ -36,6 +36,7 @@
 #include "messages/founding.hpp"
 #include "messages/start_ids.hpp"
 #include "messages/membership.hpp"
+#include "messages/terms.hpp"
 #include "persistence/disk_identity.hpp"
 #include "persistence/file_system.hpp"
 #include "troupe/types.hpp"
@@ -52,7 +53,7 @@ namespace troupe {
 
 [[nodiscard]] inline std::string removed_from_cluster() {
   return "this node was removed from its cluster, and its disk never returns. To use the machine again, get a ticket "
-         "with troupe member add, and name a new data directory";
+         "with " + terms().add_member + ", and name a new data directory";
 }
 
 /// A data directory in use. Locked until destroyed.

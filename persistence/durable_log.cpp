@@ -1,7 +1,7 @@
 #include "troupe/durable_log.hpp"
 
 #include "persistence/data_directory.hpp"
-#include "persistence/library_errors.hpp"
+#include "persistence/thread_shortage.hpp"
 #include "persistence/log_storage.hpp"
 
 #include <filesystem>
@@ -115,7 +115,7 @@ std::shared_ptr<storage> open_durable_log(std::string directory, const durable_l
   std::random_device dice; // For the identity of a new directory.
   return std::make_shared<durable_log>(std::move(directory), owner, segment_bytes, draw_uuid(dice));
 } catch (...) {
-  rethrow_renamed();
+  rethrow_naming_thread_limits();
 }
 
 } // namespace troupe

@@ -1,5 +1,6 @@
 #include "persistence/first_start.hpp"
 
+#include "messages/terms.hpp"
 #include "persistence/errors.hpp"
 
 #include <algorithm>
@@ -17,11 +18,14 @@ void check_first_start(file_system& files, const std::string& directory, const s
   for (const auto id : named)
     if (std::ranges::count(members, id) == 0)
       throw storage_error{directory,
-                          "troupe restore has made a new cluster here, and --peers names node "
+                          terms().restore + " has made a new cluster here, and " + terms().peers + " names node "
                               + std::to_string(id.value())
                               + ", which is no member of it. Each restore makes a separate cluster. Either restore "
-                                "once, with one new --data DIR for each member; or name only this cluster's members "
-                                "in --peers for this first start, and add the others with troupe member add",
+                                "once, with "
+                              + terms().new_directory
+                              + " for each member; or name only this cluster's members "
+                                "in "
+                              + terms().peers + " for this first start, and add the others with " + terms().add_member,
                           damage::none};
 }
 

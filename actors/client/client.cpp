@@ -3,7 +3,6 @@
 #include "actors/client/client_session.hpp"
 #include "actors/client/cluster_connection.hpp"
 #include "actors/link/url_password.hpp"
-#include "messages/library_names.hpp"
 
 #include <strings.h>
 
@@ -53,14 +52,6 @@ std::optional<resp_reply> refusal_of(const std::vector<std::string>& command) {
   return std::nullopt;
 }
 
-/// Returns the reply. The text of a lost one is this client's own, and may hold advice.
-resp_reply take_reply(cluster_connection::result& result) {
-  auto reply = std::move(result.replies.front());
-  if (reply.is_lost())
-    reply.text = with_library_names(std::move(reply.text));
-  return reply;
-}
-
 } // namespace
 
 struct client::parts {
@@ -78,7 +69,7 @@ resp_reply client::read(const std::vector<std::string>& command, duration timeou
   if (auto refused = refusal_of(command))
     return std::move(*refused);
   auto result = parts_->nodes.call({command}, {}, timeout);
-  return reply_to_read(take_reply(result), to_string(result.from));
+  return reply_to_read(std::move(result.replies.front()), to_string(result.from));
 }
 
 resp_reply client::write(const std::vector<std::string>& command, duration timeout) {
@@ -95,7 +86,7 @@ resp_reply client::write(const std::vector<std::string>& command, duration timeo
   auto result = parts_->nodes.call(wrapped, {}, timeout);
   if (result.replies.front().is_error("SESSIONEXPIRED"))
     session.reset();
-  return reply_to_write(take_reply(result), to_string(result.from), result.may_have_run);
+  return reply_to_write(std::move(result.replies.front()), to_string(result.from), result.may_have_run);
 }
 
 } // namespace troupe

@@ -1,7 +1,6 @@
 #include "actors/connect/client_connections.hpp"
 
 #include "actors/tls/session.hpp"
-#include "messages/library_names.hpp"
 
 #include <algorithm>
 
@@ -201,7 +200,7 @@ void client_connections::handle(connection& own, connection_event::sent event) {
 // A load balancer's health check connects, and closes at once.
 void client_connections::handle(connection& own, const connection_event::lost& event) {
   if (own.now_is != phase::refused && !event.tls_trouble.empty())
-    note_refusal(own, with_library_names(event.tls_trouble));
+    note_refusal(own, event.tls_trouble);
   else if (own.now_is == phase::before_hello && now_ - own.since >= crowded_hello_deadline)
     note_missing_hello(own);
   close(own);

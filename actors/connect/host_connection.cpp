@@ -1,7 +1,6 @@
 #include "actors/connect/host_connection.hpp"
 
 #include "actors/link/hello.hpp"
-#include "messages/library_names.hpp"
 #include "messages/phrases.hpp"
 
 #include <limits>
@@ -16,18 +15,11 @@ using blame = host_trouble::kind;
 /// with.
 constexpr std::string_view middleman_greeting{"\0\0\0\0", 4};
 
-/// The words of a TLS session name the server's flags.
-std::string with_option_names(std::string words) {
-  constexpr std::string_view flag = "--tls-ca";
-  const auto at = words.find(flag);
-  return at == std::string::npos ? words : words.replace(at, flag.size(), "connect_options::certificates.ca");
-}
-
 /// A host that ends an accepted connection takes the next one.
 host_trouble trouble_of(std::string_view closing, bool was_accepted) {
   const auto notice = decode_closing(closing).value_or(refusal_notice{link_refusal::malformed, "it refuses"});
   const auto what = notice.reason == link_refusal::other ? blame::refuses_client : blame::wrong_host;
-  return {was_accepted ? blame::out_of_reach : what, with_library_names(notice.words)};
+  return {was_accepted ? blame::out_of_reach : what, notice.words};
 }
 
 } // namespace
@@ -70,10 +62,9 @@ host_trouble host_connection::trouble_at_end(const std::string& tls_trouble, boo
     return {blame::refuses_client,
             tls_trouble + ". Check the certificate, and that this is the port of config.clients"};
   if (!tls_trouble.empty() && !is_accepted_)
-    return {blame::wrong_host,
-            with_option_names(tls_trouble) + ". That is the host's certificate; check the address and connect_options"};
+    return {blame::wrong_host, tls_trouble + ". That is the host's certificate; check the address and connect_options"};
   if (!tls_trouble.empty())
-    return {blame::out_of_reach, with_option_names(tls_trouble)};
+    return {blame::out_of_reach, tls_trouble};
   return {blame::out_of_reach, is_accepted_ ? "its connection has ended" : "it accepts no connection"};
 }
 

@@ -2,6 +2,7 @@
 
 #include "messages/phrases.hpp"
 #include "messages/shard_map.hpp"
+#include "messages/terms.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -189,7 +190,7 @@ std::string founding::trouble_with(peer_id member) const {
     return name + " refuses this node: " + refusal;
   if (words.cluster != me_.cluster)
     return name + " belongs to cluster \"" + without_controls(words.cluster) + "\", this node to \"" + me_.cluster
-        + (shards_in_name(words.cluster) != shards_in_name(me_.cluster) ? "\": give --sharded to all nodes or to none"
+        + (shards_in_name(words.cluster) != shards_in_name(me_.cluster) ? "\": " + terms().same_shards
                                                                         : "\": give both the same name of the cluster");
   if (words.from != member)
     return "at " + members_.at(member) + " answers " + node_in_words(words.from) + ", where " + node_in_words(member)
@@ -202,10 +203,11 @@ std::string founding::trouble_with(peer_id member) const {
       return lists + ": give the same list of peers everywhere";
     if (words.standing.disks.contains(me_.self))
       return lists + ": give this node that cluster's list of peers";
-    return lists + ": keep that cluster's data. To join it, stop this node, run troupe member add "
-        + std::to_string(me_.self.value()) + ' ' + members_.at(me_.self)
-        + " --at CLIENT-ADDRESS-OF-A-MEMBER --ticket FILE, and start this node with the ticket. "
-          "If it has a ticket already, only --ticket is missing";
+    return lists + ": keep that cluster's data. To join it, stop this node, " + terms().add_node + " "
+        + std::to_string(me_.self.value()) + ' ' + members_.at(me_.self) + terms().add_member_flags
+        + ", and start this node with the ticket. "
+          "If it has a ticket already, only "
+        + terms().ticket + " is missing";
   }
   if (!refusal.empty())
     return name + " refuses this node: " + refusal;

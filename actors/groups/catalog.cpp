@@ -98,7 +98,8 @@ catalog_answer decode_catalog_answer(std::string_view bytes) {
 std::expected<void, std::string> check_names(std::string_view kind, std::string_view name) {
   if (kind.empty() || kind.size() > longest_group_kind
       || kind.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-_") != std::string_view::npos)
-    return std::unexpected{"a group's kind has 1 to " + std::to_string(longest_group_kind) + " lower-case letters, digits, - and _"};
+    return std::unexpected{"a group's kind has 1 to " + std::to_string(longest_group_kind)
+                           + " lower-case letters, digits, - and _"};
   if (name.empty() || name.size() > longest_group_name)
     return std::unexpected{"a group's name has 1 to " + std::to_string(longest_group_name) + " bytes"};
   return {};

@@ -59,13 +59,14 @@ std::expected<change_request, std::string> request_for(const member_change& chan
   });
 }
 
-std::expected<void, std::string> check_version(const catalog& present, const change_request& joining, const std::string& kind,
-                        versioned_level promised) {
+std::expected<void, std::string> check_version(const catalog& present, const change_request& joining,
+                                               const std::string& kind, versioned_level promised) {
   const auto* known = present.find(joining.disk, kind);
   if (known == nullptr || covers(known->levels.supported, promised))
     return {};
   return std::unexpected{host_name(joining.id) + " has last run an older program, and the group needs "
-      + name_of_level(promised, known->levels.supported) + "; upgrade that host, and make a group of this kind there"};
+                         + name_of_level(promised, known->levels.supported)
+                         + "; upgrade that host, and make a group of this kind there"};
 }
 
 std::string why_host_stays(const catalog& present, const membership& hosts, peer_id host, bool is_replaced) {

@@ -18,8 +18,8 @@ namespace troupe::groups {
                                                                      const membership& hosts);
 
 /// Fails if the disk of a host must not join a group of a kind for which this host has `promised` that version.
-[[nodiscard]] std::expected<void, std::string> check_version(const catalog& present, const change_request& joining, const std::string& kind,
-                                      versioned_level promised);
+[[nodiscard]] std::expected<void, std::string> check_version(const catalog& present, const change_request& joining,
+                                                             const std::string& kind, versioned_level promised);
 
 /// Returns why the disk of that host must stay. Empty if it may go.
 /// A replacement must leave each group its majority. A removal needs a host that no group names.

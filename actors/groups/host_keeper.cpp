@@ -13,7 +13,6 @@
 #include "actors/placement.hpp"
 #include "actors/port/port.hpp"
 #include "actors/support/log_throttle.hpp"
-#include "messages/library_names.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/text.hpp"
 #include "persistence/errors.hpp"
@@ -345,7 +344,7 @@ private:
       if (!listed().replicas.contains(id))
         throw no_such_group{"this host has no replica of group " + text(id)};
       if (!opened.trouble.empty())
-        throw std::runtime_error{with_library_names(opened.trouble)};
+        throw std::runtime_error{opened.trouble};
       replica.peer = make_hosted_peer(*this, parts_, disk_, replica, std::exchange(replica.program, {}), opened.found);
     } catch (...) {
       if (opened.trouble.empty())
@@ -372,7 +371,7 @@ private:
     const auto found = replicas_.find(failure.id);
     if (found == replicas_.end() || found->second.opening != failure.opening)
       return;
-    found->second.failure = with_library_names(failure.why);
+    found->second.failure = failure.why;
     send(found->second.peer, stop_peer{});
   }
 

@@ -12,7 +12,8 @@ bool list_plan::is_current(const catalog& present, const host_list_content& list
 // A replica goes only on proof: its group is deleted, or has removed this disk. Neither is ever undone.
 list_plan::output list_plan::step(const catalog& present, const host_list_content& listed) {
   output out;
-  std::erase_if(promises_, [&](const auto& each) { return covers(promise_for(each.first, listed.promises), each.second); });
+  std::erase_if(promises_,
+                [&](const auto& each) { return covers(promise_for(each.first, listed.promises), each.second); });
   out.addition.added.promises = promises_;
   if (!is_current(present, listed))
     return out;

@@ -1,5 +1,7 @@
 #include "actors/link/endpoint.hpp"
 
+#include "messages/terms.hpp"
+
 #include <arpa/inet.h>
 
 #include <algorithm>
@@ -74,7 +76,7 @@ std::optional<std::string> check_exposure(const endpoint& where, bool is_guarded
     return std::nullopt;
   return "refusing to listen on " + to_string(where)
       + ": plain links between nodes are neither authenticated nor encrypted, and other machines can reach this address;"
-        " listen on a loopback address, require TLS, or pass --insecure if the network itself keeps strangers out";
+        " listen on a loopback address, require TLS, or " + terms().set_insecure + " if the network itself keeps strangers out";
 }
 
 } // namespace troupe

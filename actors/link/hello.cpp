@@ -3,6 +3,7 @@
 #include "actors/members/remedies.hpp"
 #include "actors/tls/secrets.hpp"
 #include "messages/mutant.hpp"
+#include "messages/terms.hpp"
 #include "messages/wire.hpp"
 #include "troupe/assert.hpp"
 
@@ -38,7 +39,7 @@ refusal_notice changed_disk(const link_identity& me, const hello& theirs, const 
           + to_string(remembered)
           + ": its data directory was wiped or replaced, so it has forgotten its votes and its log and could vote"
             " twice in one term; restore the old data directory itself, never a backup of it. "
-          + remedy_for_disk(me, theirs) + ". (If it was meant to be another node, give it a new id with troupe member add.)"};
+          + remedy_for_disk(me, theirs) + ". (If it was meant to be another node, give it a new id with " + terms().add_member + ".)"};
 }
 
 refusal_notice old_disk(const link_identity& me, const hello& theirs, std::uint64_t seen) {
@@ -133,9 +134,9 @@ std::optional<refusal_notice> judge_membership(const link_identity& me, const he
     return refusal_notice{link_refusal::changed_disk,
                           "the ticket of " + node(theirs.from) + " is used or withdrawn; "
                               + (record != nullptr && !is_invited ? used_ticket_remedy(theirs.from, has_quorum)
-                                                                  : "get a new one with troupe member add")};
+                                                                  : "get a new one with " + terms().add_member)};
   if (is_invited)
-    return refusal_notice{link_refusal::unknown_node, node(theirs.from) + " joins only with its ticket: give --ticket"};
+    return refusal_notice{link_refusal::unknown_node, node(theirs.from) + " joins only with its ticket: give " + terms().ticket};
   return std::nullopt;
 }
 
@@ -360,7 +361,7 @@ std::optional<refusal_notice> judge(const link_identity& me, const acquaintances
   if (!known.contains(theirs.from))
     return refusal_notice{link_refusal::unknown_node,
                           node(theirs.from) + " is not a member of the cluster that " + node(me.self)
-                              + " knows; a new node joins with a ticket of troupe member add"};
+                              + " knows; a new node joins with a ticket of " + terms().add_member};
   return judge_disk(me, known, theirs);
 }
 

@@ -5,6 +5,7 @@
 #include "actors/link/endpoint.hpp"
 #include "actors/members/pending_changes.hpp"
 #include "actors/tls/secrets.hpp"
+#include "messages/terms.hpp"
 
 namespace troupe {
 
@@ -34,7 +35,8 @@ struct prepared_change {
   if (change.id == nobody)
     made.wrong = "a member's id is a whole number from 1";
   else if (where && !is_guarded && !is_loopback(*where))
-    made.wrong = change.address + " is not loopback; members on other machines need TLS, or --insecure on every node";
+    made.wrong = change.address + " is not loopback; members on other machines need TLS, or " + terms().insecure
+        + " on every node";
   else if (where && where->port != 0)
     made.request.address = to_string(*where);
   else if (!change.address.empty() || change.what == kind::add || change.what == kind::move)

@@ -4,6 +4,7 @@
 #include "actors/support/shell_word.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/phrases.hpp"
+#include "messages/terms.hpp"
 #include "messages/wire.hpp"
 
 #include <algorithm>
@@ -153,7 +154,7 @@ change_step plan_change(const membership& present, const change_request& request
   if (request.checked_with && one != nullptr && !one->is_invited()
       && (request.what == goal::remove || one->ticket_hash != request.ticket_hash || is_other_disk)
       && present.version != std::max(*request.checked_with, request.begun_with))
-    return refused_step("the members have changed meanwhile; see troupe status, and give the command again");
+    return refused_step("the members have changed meanwhile; see " + terms().status + ", and give the command again");
   const bool may_be_gone = request.what == goal::remove || request.what == goal::replace;
   if (request.what != goal::add && (may_be_gone ? !before : one == nullptr))
     return refused_step(node_name(request.id) + " is no member");
@@ -189,18 +190,20 @@ membership leave_joint(membership joint) {
 }
 
 std::expected<void, std::string> check_disks_known(const membership& present, const std::set<peer_id>& unmet,
-                                const change_request& request) {
+                                                   const change_request& request) {
   if (present.version > 0)
     return {};
   const bool may_leave = (request.what == goal::remove || request.what == goal::replace)
       && is_quorum(present.ids(), [&](peer_id id) { return !unmet.contains(id); });
   for (const auto id : unmet)
     if (!may_leave || id != request.id)
-      return std::unexpected{"the leader has never met " + node_name(id) + ", and so does not know its disk; start it, or remove it"};
+      return std::unexpected{"the leader has never met " + node_name(id)
+                             + ", and so does not know its disk; start it, or remove it"};
   return {};
 }
 
-std::expected<void, std::string> check_may_grow(peer_id self, const membership& present, const change_request& request) {
+std::expected<void, std::string> check_may_grow(peer_id self, const membership& present,
+                                                const change_request& request) {
   const auto is_other = [&](const auto& each) { return each.first != self && !each.second.is_invited(); };
   if (request.what != goal::add || std::ranges::any_of(present.members, is_other))
     return {};
@@ -210,9 +213,10 @@ std::expected<void, std::string> check_may_grow(peer_id self, const membership& 
   std::string peers;
   for (const auto& [id, one] : step.members.members)
     peers += (peers.empty() ? "" : ",") + std::to_string(id.value()) + '=' + one.address;
-  return std::unexpected{"--peers names only " + node_name(self)
-      + ", so an empty disk there would found a second cluster. Restart it on " + "its data directory with --peers "
-      + shell_word(peers) + " and add " + node_name(request.id) + " again"};
+  return std::unexpected{terms().peers + " names only " + node_name(self)
+                         + ", so an empty disk there would found a second cluster. Restart it on "
+                         + "its data directory with " + terms().peers + " " + shell_word(peers) + " and add "
+                         + node_name(request.id) + " again"};
 }
 
 std::string encode(const change_request& request) {

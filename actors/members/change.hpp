@@ -65,12 +65,13 @@ struct change_step {
 
 /// Fails if no configuration entry may be written for this request yet.
 /// The first one names each founder's disk. So it would lock out a founder in `unmet`, who may only leave.
-[[nodiscard]] std::expected<void, std::string> check_disks_known(const membership& present, const std::set<peer_id>& unmet,
-                                              const change_request& request);
+[[nodiscard]] std::expected<void, std::string>
+check_disks_known(const membership& present, const std::set<peer_id>& unmet, const change_request& request);
 
 /// Fails if the node `self`, whose settings name only itself, refuses this request.
 /// As the only member it refuses to add another: with those settings, an empty disk would found a second cluster.
-[[nodiscard]] std::expected<void, std::string> check_may_grow(peer_id self, const membership& present, const change_request& request);
+[[nodiscard]] std::expected<void, std::string> check_may_grow(peer_id self, const membership& present,
+                                                              const change_request& request);
 
 /// Between the node that was asked and the leader.
 [[nodiscard]] std::string encode(const change_request& request);

@@ -4,6 +4,7 @@
 
 #include "actors/members/change.hpp"
 #include "actors/members/history.hpp"
+#include "messages/terms.hpp"
 
 #include <map>
 #include <vector>
@@ -48,8 +49,8 @@ private:
   struct pending {
     change_request request;
     instant deadline;
-    std::string why =
-        "no leader is known; a change needs a majority of the voters (if that is lost for good, see troupe recover)";
+    std::string why = "no leader is known; a change needs a majority of the voters (if that is lost for good, see "
+        + terms().recovery_help + ")";
     peer_id asked = nobody; ///< Who owes an answer.
     unsigned unanswered = 0;
     bool was_answered = false;

@@ -2,6 +2,7 @@
 /// Advice that both the links and the program print. `replace` ends a disk for good, so it always comes last.
 #pragma once
 
+#include "messages/terms.hpp"
 #include "troupe/members.hpp"
 #include "troupe/types.hpp"
 
@@ -21,8 +22,8 @@ namespace troupe {
 [[nodiscard]] inline std::string lost_disk_remedy(peer_id id, bool has_quorum) {
   if (!has_quorum)
     return "If that is lost, no quorum is left: make a new cluster with troupe recover, or from a backup with "
-           "troupe restore";
-  return "If that is lost, run troupe member replace " + std::to_string(id.value())
+        + terms().restore;
+  return "If that is lost, " + terms().replace_node + " " + std::to_string(id.value())
       + ", and start the node with the new ticket on a new directory";
 }
 

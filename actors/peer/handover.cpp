@@ -2,6 +2,7 @@
 
 #include "actors/peer/policies/patience.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/terms.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -138,7 +139,7 @@ void handover::advance(bool has_open_reads) {
   if (peer_.now >= deadline()) { // The leader serves again (thesis 3.10).
     const bool lost_leases = peer_.options.times.read_lease > duration::zero() && !lease_.is_enabled();
     peer_.warn("event=handover_failed why=\"nobody took over in time\"",
-               lost_leases ? " remedy=\"read leases are off until another node leads; run troupe transfer\"" : "");
+               lost_leases ? " remedy=\"read leases are off until another node leads; " + terms().transfer + "\"" : "");
     open_.reset();
     return;
   }

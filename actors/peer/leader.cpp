@@ -4,6 +4,7 @@
 #include "messages/features.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/single_entry.hpp"
+#include "messages/terms.hpp"
 #include "messages/text.hpp"
 #include "troupe/assert.hpp"
 
@@ -382,7 +383,8 @@ void leader::note_rollback(peer_id id) {
   auto& one = followers_.at(id);
   peer_.warn("event=follower_rolled_back follower=", id, " acknowledged=", one.match,
              " why=\"it lacks entries that it has acknowledged, as after a revert of its machine\""
-             " remedy=\"it is refilled once all other voters answer; see troupe status\"");
+             " remedy=\"it is refilled once all other voters answer; see "
+                 + terms().status + "\"");
   one = {one.incarnation, one.probe_from, {peer_.backlog, peer_.now}};
   read_lease_.release();
   refill_rolled_back();

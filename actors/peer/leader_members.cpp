@@ -7,6 +7,7 @@
 #include "actors/peer/policies/patience.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/phrases.hpp"
+#include "messages/terms.hpp"
 #include "messages/text.hpp"
 
 namespace troupe::role {
@@ -84,7 +85,7 @@ std::string leader::why_voter_stays(peer_id id, const membership& next) const {
   if (!std::ranges::all_of(staying, [&](peer_id each) { return is_far_behind(lag_of(each), leaving, peer_.options); }))
     return {};
   return "no voter but " + node_name(id) + " could serve now: their state machines are loading, hang, or are far "
-      + "behind; see troupe status, and try again when one has caught up";
+      + "behind; see " + terms().status + ", and try again when one has caught up";
 }
 
 change_step leader::change_members(const change_request& request) {

@@ -6,6 +6,7 @@
 #include "messages/disk_space.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/phrases.hpp"
+#include "messages/terms.hpp"
 #include "troupe/assert.hpp"
 
 namespace troupe {
@@ -450,9 +451,9 @@ void raft::log_room_change(const disk_room& report) {
   else if (report.cause != disk_fault::missing_files)
     peer_.warn("event=disk_full commands=refused cause=", std::string{name_of(report.cause)});
   else if (!report.missing_file.empty()) // Otherwise another group of this node has found the file, and logged it.
-    peer_.out.facts.push_back(fact::of(fact::weight::error,
-                                       "event=files_missing file=", in_log_quotes(report.missing_file),
-                                       " remedy=\"back up now, and do not restart this node; see troupe status\""));
+    peer_.out.facts.push_back(
+        fact::of(fact::weight::error, "event=files_missing file=", in_log_quotes(report.missing_file),
+                 " remedy=\"back up now, and do not restart this node; see " + terms().status + "\""));
 }
 
 // Each peer compacts its log on its own (§7). It keeps the index and term of the last entry that goes, because the

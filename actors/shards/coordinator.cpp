@@ -4,6 +4,7 @@
 #include "messages/features.hpp"
 #include "messages/forwards.hpp"
 #include "messages/single_entry.hpp"
+#include "messages/terms.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -288,7 +289,7 @@ std::string coordinator::why_not_now(const shard_change& change, const std::set<
   for (const auto id : change.groups)
     if (const auto to = map_->groups.find(id); change.what == shard_change::kind::move && to != map_->groups.end()) {
       if (picture_.is_full(*map_, id))
-        return "group " + text(id) + " has a member whose memory or disk is full; troupe status names it";
+        return "group " + text(id) + " has a member whose memory or disk is full; " + terms().status + " names it";
       if (change.shard < map_->owners.size())
         if (auto why = picture_.why_no_memory(*map_, change.shard, {0, map_->owners[change.shard], id}); !why.empty())
           return why;
@@ -308,11 +309,10 @@ void coordinator::handle(const event::controller_asked& asked) {
     return ask_for_repair(asked.asker, *asked.change);
   if (is_planned(*asked.change) || asked.change->is_dry_run) // This node's map may lag behind the asker's last change.
     return send_to_controller(operation::query, map_query(), {.asker = asked.asker, .change = asked.change});
-  auto command = command_for(*asked.change, *map_);
-  if (auto* refused = std::get_if<shard_result>(&command))
-    out_.results.emplace_back(asked.asker, std::move(*refused));
-  else
+  if (const auto command = command_for(*asked.change, *map_))
     send_to_controller(operation::command, *command, {asked.asker, {}});
+  else
+    out_.results.emplace_back(asked.asker, shard_result{change_result::kind::not_done, command.error()});
 }
 
 bool coordinator::is_planned(const shard_change& change) const {
@@ -320,10 +320,12 @@ bool coordinator::is_planned(const shard_change& change) const {
       && (change.what == shard_change::kind::rebalance || change.what == shard_change::kind::drain);
 }
 
-std::expected<std::string, std::string> coordinator::command_for(const shard_change& change, const shard_map& map) const {
+std::expected<std::string, std::string> coordinator::command_for(const shard_change& change,
+                                                                 const shard_map& map) const {
   const bool drains = change.what == shard_change::kind::drain;
   if (drains && !is_planned(change))
-    return std::unexpected{"a drain needs feature level 3; run troupe upgrade finish, or rebalance on the other nodes"};
+    return std::unexpected{"a drain needs feature level 3; " + terms().finish_upgrade
+                           + ", or rebalance on the other nodes"};
   if (const auto kept = check_keeps_drain(change, map, roster_); !kept)
     return std::unexpected{kept.error()};
   // A drained node may have lost its disk.

@@ -3,6 +3,7 @@
 #include "actors/tls/names.hpp"
 #include "actors/tls/pem.hpp"
 #include "actors/tls/secrets.hpp"
+#include "messages/terms.hpp"
 
 #include <algorithm>
 #include <array>
@@ -141,7 +142,7 @@ credentials::credentials(const pem_file& certificate, const pem_file& key, const
   // The wrong file would silently let in whom the right one revokes.
   for (const auto& list : parts_->lists)
     if (!is_signed_by_one_of(*list, parts_->authorities) && !is_signed_by_one_of(*list, parts_->chain))
-      throw tls_error{crl.path + " has a list of a CA that is not in " + (ca.path.empty() ? "--tls-ca" : ca.path)
+      throw tls_error{crl.path + " has a list of a CA that is not in " + (ca.path.empty() ? terms().ca : ca.path)
                       + "; give the lists of the trusted CAs"};
 }
 
@@ -186,7 +187,7 @@ std::string credentials::expiry_warning(std::int64_t now) const {
     return {};
   return std::string{parts_->ca_expires_first ? "the CA of " : ""} + "this node's certificate "
       + (now < expires_at() ? "expires on " : "has expired on ") + date_of(expires_at())
-      + ", and new connections fail from then on; replace it and send SIGHUP";
+      + ", and new connections fail from then on; replace it and " + terms().reload_certificates;
 }
 
 /// The age of a list does not count: one that is overdue still revokes, and stops no cluster.

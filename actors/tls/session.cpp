@@ -2,6 +2,7 @@
 
 #include "actors/tls/pem.hpp"
 #include "messages/phrases.hpp"
+#include "messages/terms.hpp"
 #include "troupe/assert.hpp"
 
 #include <algorithm>
@@ -121,10 +122,10 @@ struct session::callbacks {
     switch (code) {
     case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
-    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT: return "the certificate is of a CA that is not in --tls-ca";
+    case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT: return "the certificate is of a CA that is not in " + terms().ca;
     case X509_V_ERR_HOSTNAME_MISMATCH:
     case X509_V_ERR_IP_ADDRESS_MISMATCH:
-      return "the certificate is not for " + rule.host + "; use a name that it has, or make one with --hosts "
+      return "the certificate is not for " + rule.host + "; use a name that it has, or " + terms().make_for_hosts + " "
           + rule.host;
     default: return std::string{"the certificate is refused: "} + X509_verify_cert_error_string(code);
     }
@@ -292,7 +293,7 @@ void session::check_trust() {
     is_trusted = is_trusted || mine_->is_trusted_ca(*sk_X509_value(chain, i));
   }
   if (!is_trusted)
-    fail("the certificate is of a CA that is no longer in --tls-ca");
+    fail("the certificate is of a CA that is no longer in " + terms().ca);
 }
 
 /// Judges a call that did not succeed.
@@ -307,7 +308,7 @@ void session::note_result(int result) {
   const int alert = ERR_GET_REASON(ERR_peek_error()) - SSL_AD_REASON_OFFSET;
   auto why = take_error();
   if (alert == SSL_AD_CERTIFICATE_REQUIRED)
-    why = "the other end wants a certificate; if this is its port for clients, give --tls-cert and --tls-key";
+    why = "the other end wants a certificate; if this is its port for clients, give " + terms().certificate_and_key;
   else if (alert > 0 && alert < 256)
     why = std::string{phrases::other_end_refuses} + " (" + SSL_alert_desc_string_long(alert) + "); its log says more";
   fail(trouble_.empty() ? why : trouble_);

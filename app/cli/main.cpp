@@ -12,6 +12,7 @@
 #include "app/cli/options/parse.hpp"
 #include "app/cli/play/play_command.hpp"
 #include "app/cli/recover/recover_command.hpp"
+#include "app/cli/server_terms.hpp"
 #include "app/cli/sim/sim_command.hpp"
 #include "app/cli/standard_streams.hpp"
 #include "app/cli/status_command.hpp"
@@ -52,6 +53,7 @@ int checked_exit(exit_code code, exit_code if_lost = exit_code::failed) {
 
 int main(int argc, char** argv) {
   reserve_standard_streams();
+  use_terms(server_terms());
   end_on_signals_as_init();
   // A client that hangs up must not end a node.
   std::signal(SIGPIPE, SIG_IGN);

@@ -2,7 +2,7 @@
 
 #include "actors/link/hello.hpp"
 #include "messages/disk_space.hpp"
-#include "messages/library_names.hpp"
+#include "messages/terms.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -134,8 +134,9 @@ std::string status_table_text(const node_status& status) {
     out << "clock     node " << id.value() << " is " << std::abs(ahead) << (ahead > 0 ? " ms ahead" : " ms behind")
         << " by the cluster's time: check the clocks of all nodes, and run NTP\n";
   if (status.time_ahead_ms > 0) {
-    const auto words = std::string{" ms ahead of the clocks, so keys expire too early; "} + sets_time_back;
-    out << "time      " << status.time_ahead_ms << (status.is_embedded ? with_library_names(words) : words)
+    const auto words = status.is_embedded ? advice_terms{} : terms();
+    out << "time      " << status.time_ahead_ms << " ms ahead of the clocks, so " << words.early_deadlines << "; "
+        << words.sets_time_back
         << (status.level < 2u ? " from feature level 2 on" + how_to_raise : "") << '\n';
   }
   if (status.is_disk_full)

@@ -7,7 +7,7 @@
 #include "app/health/service_problems.hpp"
 #include "messages/disk_space.hpp"
 #include "messages/features.hpp"
-#include "messages/library_names.hpp"
+#include "messages/terms.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -220,8 +220,9 @@ void diagnosis::check_leader() {
          "bring back " + std::to_string(quorum - linked) + " of them; if their disks are lost for good,",
          remedy::recover});
   else if (linked < quorum && !missing.empty())
-    problems_.push_back({"no_quorum", nobody, cut_off,
-                         "enough voters are running: repair the links, and ask troupe status at another node"});
+    problems_.push_back(
+        {"no_quorum", nobody, cut_off,
+         "enough voters are running: repair the links, and ask " + terms().status + " at another node"});
   else if (!damaged.empty() && voters - damaged.size() < quorum)
     problems_.push_back({"no_quorum", nobody, "no quorum: " + needed + ", and " + node_names(damaged) + " cannot vote",
                          "too many logs are damaged for a repair; keep all directories, and", remedy::recover});
@@ -318,9 +319,9 @@ void diagnosis::check_clocks(feature_level level) {
   if (leader != nullptr && leader->time_ahead > 0)
     problems_.push_back(
         {"time_ahead", nobody,
-         "the cluster's time is " + rounded_microseconds(leader->time_ahead)
-             + " ahead of the clocks, so keys expire too early",
-         std::string{sets_time_back} + (lacks_level ? " from feature level 2 on" : "") + (can_upgrade ? ":" : ""),
+         "the cluster's time is " + rounded_microseconds(leader->time_ahead) + " ahead of the clocks, so "
+             + terms().early_deadlines,
+         terms().sets_time_back + (lacks_level ? " from feature level 2 on" : "") + (can_upgrade ? ":" : ""),
          can_upgrade ? remedy::finish_upgrade : remedy::none});
 }
 
@@ -332,7 +333,7 @@ std::string diagnosis::why_busy(bool is_write) const {
   if (own().leader == nobody)
     return many + "for a leader to be elected (--max-forwarded)";
   if (own().leader != self_ && is_write && leader == nullptr)
-    return "the leader, " + node_name(own().leader) + ", is not taking writes: see troupe status there";
+    return "the leader, " + node_name(own().leader) + ", is not taking writes: see " + terms().status + " there";
   if (own().leader != self_)
     return many + "for the leader, " + node_name(own().leader);
   return many + (is_write ? "to be committed and applied (--max-uncommitted)" : "to be answered (--max-waiting-reads)");

@@ -1,6 +1,7 @@
 #include "app/health/group_health.hpp"
 
 #include "actors/members/change.hpp"
+#include "messages/terms.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -94,7 +95,8 @@ cluster_problem leaderless_problem(const sharding::shard_view& view, const peer_
   if (absent.unreachable.size() >= absent.quorum() && 2 * view.connected.size() <= root.members.size())
     return {"group_down", nobody,
             name + " has no leader that " + node_name(root.id) + " can reach, so " + shards + " are unavailable there",
-            needs + absent.cause() + "; if they run, repair the network, and ask troupe status at one of them"};
+            needs + absent.cause() + "; if they run, repair the network, and ask " + terms().status
+                + " at one of them"};
   const auto text = name + " has no leader, so " + (owned > 0 ? shards + " do not serve" : "no shard can move to it");
   if (!absent.lacks_quorum())
     return {"group_down", nobody, text,

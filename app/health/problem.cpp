@@ -1,9 +1,5 @@
 #include "app/health/problem.hpp"
 
-#include "messages/library_names.hpp"
-
-#include <utility>
-
 namespace troupe::resp {
 
 namespace {
@@ -51,15 +47,11 @@ action_words words_of(remedy action) {
 } // namespace
 
 std::string remedy_text(const cluster_problem& problem, audience reader) {
-  auto text = with_names_for(reader, problem.advice);
+  auto text = problem.advice;
   const auto words = words_of(problem.action);
   if (problem.action != remedy::none)
     text.append(text.empty() ? "" : " ").append(reader == audience::server ? words.server : words.embedder);
   return problem.subject ? text + ' ' + std::to_string(*problem.subject) : text;
-}
-
-std::string with_names_for(audience reader, std::string text) {
-  return reader == audience::embedder ? with_library_names(std::move(text)) : std::move(text);
 }
 
 } // namespace troupe::resp

@@ -46,7 +46,4 @@ struct cluster_problem {
 /// Returns the advice, followed by the action in the words for `reader`.
 [[nodiscard]] std::string remedy_text(const cluster_problem& problem, audience reader = audience::server);
 
-/// Returns text with the names that `reader` has. Links, founding and placement send text with the server's names.
-[[nodiscard]] std::string with_names_for(audience reader, std::string text);
-
 } // namespace troupe::resp

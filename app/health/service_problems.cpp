@@ -3,6 +3,7 @@
 #include "actors/members/change.hpp"
 #include "actors/tls/credentials.hpp"
 #include "app/health/memory_status.hpp"
+#include "messages/terms.hpp"
 
 #include <algorithm>
 #include <string>
@@ -69,7 +70,7 @@ cluster_problem hold_problem(peer_id id, const lasting_hold& hold) {
             "mend the other problems first; then check the leader's load, and the network to it"};
   }
   return {"overloaded", id, node + " has held up commands" + lasted + ", for a cause that only its newer release knows",
-          "ask troupe status at that node"};
+          "ask " + terms().status + " at that node"};
 }
 
 cluster_problem certificate_problem(peer_id id, std::int64_t ends_at, std::int64_t now) {

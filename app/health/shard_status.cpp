@@ -5,8 +5,8 @@
 #include "app/health/group_health.hpp"
 #include "app/health/placement_status.hpp"
 #include "messages/features.hpp"
-#include "messages/library_names.hpp"
 #include "messages/phrases.hpp"
+#include "messages/terms.hpp"
 #include "messages/text.hpp"
 
 #include <nlohmann/json.hpp>
@@ -101,8 +101,8 @@ void add_replica_problems(std::vector<cluster_problem>& problems, const sharding
   const bool lacks_level = !has_feature(root.level, feature::shard_time_set_back);
   if (view.ahead.contains(id))
     problems.push_back(
-        {"time_ahead", nobody, "the time of " + name + " is ahead of the clocks, so keys expire too early",
-         std::string{sets_time_back} + (lacks_level ? " from feature level 3 on:" : ", once the group has a shard"),
+        {"time_ahead", nobody, "the time of " + name + " is ahead of the clocks, so " + terms().early_deadlines,
+         terms().sets_time_back + (lacks_level ? " from feature level 3 on:" : ", once the group has a shard"),
          lacks_level ? remedy::finish_upgrade : remedy::none});
 }
 
@@ -168,7 +168,7 @@ std::vector<cluster_problem> shard_problems(const sharding::shard_view& view, co
     problems.push_back(
         {"memory_full", id,
          "node " + troupe::text(id) + " is over its memory limit, so its shards refuse commands that take memory",
-         "delete keys, raise its --max-memory, or add nodes and", remedy::rebalance});
+         "delete keys, " + terms().raise_memory + ", or add nodes and", remedy::rebalance});
   for (const auto& each : sharding::draining_members(map))
     used.insert(each.id);
   for (const auto& each : root.members) {
@@ -219,9 +219,9 @@ std::string why_no_transfer(const sharding::shard_view& view, const sharding::tr
   const auto& groups = view.map->groups;
   const auto name = "group " + troupe::text(order.group);
   if (order.group != no_group && !groups.contains(order.group))
-    return "there is no " + name + "; see troupe shard status";
+    return "there is no " + name + "; see " + terms().shard_status;
   if (!view.connected.contains(order.from))
-    return order.group != no_group ? name + " has no leader; see troupe status"
+    return order.group != no_group ? name + " has no leader; see " + terms().status
                                    : "node " + troupe::text(order.from) + phrases::not_connected;
   if (order.to != nobody) {
     const auto heir = "node " + troupe::text(order.to);
@@ -238,7 +238,7 @@ std::string why_no_transfer(const sharding::shard_view& view, const sharding::tr
     };
     if ((order.group == no_group ? view.leader_of(id) == order.from : id == order.group)
         && std::ranges::none_of(each.second.members, can_succeed))
-      return "no other member of group " + troupe::text(id) + " could serve at once; see troupe status";
+      return "no other member of group " + troupe::text(id) + " could serve at once; see " + terms().status;
   }
   return {};
 }

@@ -8,6 +8,7 @@
 #include "app/health/version.hpp"
 #include "messages/disk_space.hpp"
 #include "messages/membership.hpp"
+#include "messages/terms.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -124,7 +125,7 @@ void explain_full_memory(cluster_problem& full, const diagnosis& found, const no
     if (const auto& policy = voters.at(cause->node).policy;
         std::max(status.peer.level, status.peer.promised_level) < 3 && !policy.empty() && policy != "noeviction")
       full = {full.code, full.node, full.text,
-              "eviction needs feature level 3; upgrade every member, and run troupe upgrade finish"};
+              "eviction needs feature level 3; upgrade every member, and " + terms().finish_upgrade};
     if (!cause->is_obvious && cause->node != status.peer.id)
       return;
   }
@@ -188,7 +189,7 @@ void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const n
     json["problems"].push_back(
         {{"code", each.code},
          {"node", or_null(each.node == nobody ? std::nullopt : std::optional{each.node.value()})},
-         {"text", with_names_for(status.reader, each.text)},
+         {"text", each.text},
          {"remedy", remedy_text(each, status.reader)}});
 }
 
@@ -231,7 +232,7 @@ std::string status_json(const node_status& status) {
                                  {"can_vote", follower.has_say}});
   json["waits_for"] = nullptr;
   if (!peer.waits_for.empty())
-    json["waits_for"] = with_names_for(status.reader, peer.waits_for);
+    json["waits_for"] = peer.waits_for;
   json["feature_level"] = peer.level;
   json["promised_level"] = peer.promised_level;
   json["supported_level"] = peer.supported_level;
@@ -251,7 +252,7 @@ std::string status_json(const node_status& status) {
     json["tls"] = {
         {"nodes", tls.nodes}, {"clients", tls.clients}, {"expires_at", *tls.expires_at}, {"warning", nullptr}};
   if (!tls.warning.empty())
-    json["tls"]["warning"] = with_names_for(status.reader, tls.warning);
+    json["tls"]["warning"] = tls.warning;
   diagnosis found{peer, status.health ? *status.health : health_records{},
                   status.shards ? status.shards->map.get() : nullptr};
   found.check_store(status.is_importing, status.is_memory_full);

@@ -6,7 +6,6 @@
 #include "actors/node_snapshots.hpp"
 #include "app/protocol/words.hpp"
 #include "messages/host_name.hpp"
-#include "messages/library_names.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -113,7 +112,7 @@ private:
 
   [[nodiscard]] admin_reply ask_leader(change_request request) const {
     const auto outcome = ask<change_outcome>(whole, std::move(request));
-    return outcome ? reply_of({outcome->result.what, with_library_names(outcome->result.why)})
+    return outcome ? reply_of({outcome->result.what, outcome->result.why})
                    : reply_of({change_result::kind::unknown, has_stopped});
   }
 
@@ -138,7 +137,7 @@ private:
     else
       order.group = group_id{static_cast<std::uint32_t>(number_in(words[0], ~std::uint32_t{}))};
     const auto why = ask<std::string>(groups, order).value_or(has_stopped);
-    return reply_of({why.empty() ? change_result::kind::done : change_result::kind::not_done, with_library_names(why)});
+    return reply_of({why.empty() ? change_result::kind::done : change_result::kind::not_done, why});
   }
 
   [[nodiscard]] bool hosts_groups() const { return has_groups_in_name(config.cluster); }
@@ -156,7 +155,7 @@ private:
     const shard_change change{.what = shard_change::kind::drain, .nodes = {id}};
     const auto result = ask<shard_result>(shards, sharding::ask_controller{.change = change})
                             .value_or(shard_result{change_result::kind::unknown, has_stopped});
-    return reply_of({result.what, with_library_names(result.why), std::to_string(result.map.configuration.number)});
+    return reply_of({result.what, result.why, std::to_string(result.map.configuration.number)});
   }
 
   [[nodiscard]] admin_reply back_up(bool is_done) const {

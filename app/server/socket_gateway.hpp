@@ -20,6 +20,6 @@ struct open_gateway {
 /// Listens for Redis clients and submits what they ask to `peer`. Says in words why it cannot listen. When `peer` dies,
 /// writes on their way end as uncertain, and everything else with an error, at once.
 [[nodiscard]] std::expected<open_gateway, std::string> spawn_gateway(caf::actor_system& system, const peer_actor& peer,
-                                                                    const gateway_options& options);
+                                                                     const gateway_options& options);
 
 } // namespace troupe::resp

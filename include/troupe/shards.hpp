@@ -85,7 +85,8 @@ public:
 
   /// Submits commands to one shard, as `node::submit_all` does. Throws as `submit` does.
   [[nodiscard]] std::future<std::vector<outcome>> submit_all(shard_id shard, std::vector<std::string> commands);
-  void submit_all(shard_id shard, std::vector<std::string> commands, std::move_only_function<void(std::vector<outcome>)> then);
+  void submit_all(shard_id shard, std::vector<std::string> commands,
+                  std::move_only_function<void(std::vector<outcome>)> then);
 
   /// Asks a shard one query, linearizably. Throws as `submit` does.
   [[nodiscard]] std::future<outcome> read(shard_id shard, std::string query);

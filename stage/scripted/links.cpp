@@ -1,6 +1,5 @@
 #include "stage/scripted/links.hpp"
 
-#include "messages/library_names.hpp"
 #include "messages/program_version.hpp"
 #include "messages/text.hpp"
 
@@ -55,7 +54,7 @@ void scripted_links::make_peer(peer_id id, versioned_level supported) {
   auto& own = of(id);
   if (is_awake_ && !covers(supported, own.levels.promised))
     throw std::runtime_error{"peer " + text(id) + " does not start: its data directory "
-                             + with_library_names(unsupported_level(own.levels.promised, supported))};
+                             + unsupported_level(own.levels.promised, supported)};
   own.levels = {supported, is_awake_ ? own.levels.promised : supported};
   ++own.life;
   node(id).make(is_awake_ ? std::optional{identities_.members_at(id)} : std::nullopt,

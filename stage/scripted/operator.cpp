@@ -2,7 +2,6 @@
 
 #include "actors/members/transfer_result.hpp"
 #include "actors/tls/secrets.hpp"
-#include "messages/library_names.hpp"
 #include "messages/text.hpp"
 
 #include <array>
@@ -29,7 +28,6 @@ scripted_operator::request scripted_operator::begin_request(peer_id at, const st
 void scripted_operator::end_request(const request& open, change_result result) {
   if (open.call->returned != scripted_call{}.returned)
     return;
-  result.why = with_library_names(std::move(result.why));
   const auto words = result.what == change_result::kind::done ? "done" : result.why;
   hosts_.clients().end_call(open.at, *open.call, caf::make_message(change_outcome{std::move(result)}), words);
 }

@@ -38,7 +38,7 @@ TEST_CASE("an address that strangers reach needs --insecure, and the refusal say
   const auto words = check_exposure({"0.0.0.0", 7101}, false);
   REQUIRE(words);
   CHECK(words->find("0.0.0.0:7101") != std::string::npos);
-  CHECK(words->find("--insecure") != std::string::npos);
+  CHECK(words->find("set config.insecure") != std::string::npos);
 }
 
 TEST_CASE("waits double up to a bound, scattered, the same for the same seed, and begin anew after a success") {

@@ -105,7 +105,7 @@ TEST_CASE("O2: a known node with a new uuid is refused: a wiped disk would vote 
   REQUIRE(notice);
   CHECK(notice->reason == link_refusal::changed_disk);
   CHECK(notice->words.find(to_string(disk_two)) != std::string::npos);
-  CHECK(notice->words.find("troupe member replace") != std::string::npos);
+  CHECK(notice->words.find("call change_members to replace node") != std::string::npos);
 }
 
 TEST_CASE("O3: a known disk in an earlier boot than the last one seen is refused: an older copy was put back") {

@@ -1,6 +1,5 @@
 // The steps of a change of members, and what its request is answered.
 #include "actors/members/pending_changes.hpp"
-#include "messages/library_names.hpp"
 
 #include <doctest/doctest.h>
 
@@ -148,8 +147,7 @@ TEST_CASE("members: without a leader, a program is sent to the manual, since tro
   pending_changes pending;
   pending.add(1, {goal::promote, peer_id{3}}, instant{});
   const auto why = pending.step(nobody, three_founders(), instant{}).ended.at(0).second.result.why;
-  CHECK(why.ends_with("see troupe recover)"));
-  CHECK(with_library_names(why).ends_with("see docs/develop/production.md)"));
+  CHECK(why.ends_with("see docs/develop/production.md)"));
 }
 
 TEST_CASE("members: a change is not done only if every question was answered, and none wrote an entry") {

@@ -1,4 +1,5 @@
 // Every state in which commands are refused or held up, and what status says of it at another node.
+#include "app/cli/server_terms.hpp"
 #include "tests/health/virtual_cluster.hpp"
 
 #include <algorithm>
@@ -299,7 +300,8 @@ TEST_CASE("A time that is ahead asks for a higher level only below the one that 
         CHECK(has("keys") != is_embedded);
         CHECK(has("the leader sets it back") != is_embedded);
       };
-      for (const auto reader : {resp::audience::server, resp::audience::embedder}) {
+      for (const auto reader : {resp::audience::embedder, resp::audience::server}) {
+        use_terms(reader == resp::audience::server ? server_terms() : advice_terms{});
         check(problem_lines(three, reader).at(0), reader == resp::audience::embedder);
         if (is_group)
           continue;
@@ -320,8 +322,6 @@ TEST_CASE("An embedder reads all advice, and each action in the library's words"
     CHECK(text.starts_with("wait; then "));
     CHECK_MESSAGE(std::min(text.find("--"), text.find("troupe ")) == std::string::npos, text);
   }
-  CHECK(with_names_for(embedder, "give --unknown; then run troupe upgrade finish")
-        == "give --unknown; then raise config.max_feature_level on all hosts");
 }
 
 } // namespace troupe::diagnosis_test

@@ -1,7 +1,6 @@
 // An embedder's errors name the library's settings and calls, and none of the server's flags, verbs and signals.
 #include "actors/logging.hpp"
 #include "actors/members/remedies.hpp"
-#include "messages/library_names.hpp"
 #include "tests/library/jobs.hpp"
 #include "tests/library/log_lines.hpp"
 #include "tests/library/nodes.hpp"
@@ -52,7 +51,7 @@ bool names_the_server(std::string text) {
 
 /// Returns whether only the server prints a source's texts. `problem.cpp` has each remedy for both readers.
 bool is_for_server(const std::filesystem::path& source) {
-  return std::set<std::string>{"library_names", "login_problems", "memory_status", "problem"}.contains(source.stem());
+  return std::set<std::string>{"login_problems", "memory_status", "problem"}.contains(source.stem());
 }
 
 /// Returns whether a text is about Redis clients or keys, or has a wording of its own for embedders.
@@ -62,20 +61,24 @@ bool is_for_server(const std::string& text) {
       [&](const char* mark) { return text.contains(mark); });
 }
 
-TEST_CASE("Each flag, verb and signal in the library's sources has a name for embedders") {
-  int found = 0;
+TEST_CASE("The library's sources name no flag, verb or signal of the server") {
+  int read = 0;
   for (const std::string folder : {"actors", "app/health", "include", "messages", "persistence"})
     for (const auto& each : std::filesystem::recursive_directory_iterator{TROUPE_SOURCES "/" + folder}) {
       const bool is_read = each.path().string().ends_with("pp") && !is_for_server(each.path());
       std::istringstream statements{is_read ? literals_of(each) : ""};
-      for (std::string text; std::getline(statements, text);)
-        if (names_the_server(text) && !is_for_server(text)) {
-          ++found;
-          CHECK_MESSAGE(!names_the_server(with_library_names(text)), "messages/library_names.cpp lacks: ", text);
-        }
+      for (std::string text; std::getline(statements, text); ++read)
+        CHECK_MESSAGE((!names_the_server(text) || is_for_server(text)), "use messages/terms.hpp in: ", text);
     }
-  CHECK(found > 40);
-  CHECK(with_library_names("/srv/app--tls is full") == "/srv/app--tls is full");
+  CHECK(read > 1000);
+}
+
+TEST_CASE("An error quotes a path as it is, also if that looks like a flag of the server") {
+  nodes_of<> one{1};
+  auto config = one.config(0);
+  config.certificates = {"/no/such --peers x", "key", "ca"};
+  config.tls = tls_mode::require;
+  CHECK_THROWS_WITH(node(config, std::make_shared<counter>()), Contains("/no/such --peers x"));
 }
 
 TEST_CASE("The exceptions and the log of a node and a durable peer advise what these have") {

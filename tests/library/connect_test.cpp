@@ -19,8 +19,7 @@ namespace {
 class raw_client {
 public:
   explicit raw_client(const std::string& address)
-      : socket_{
-          begin_connect(numeric_addresses(parse_endpoint(address).value_or(endpoint{})).at(0), {}).value()} {}
+      : socket_{begin_connect(numeric_addresses(parse_endpoint(address).value_or(endpoint{})).at(0), {}).value()} {}
   ~raw_client() { ::close(socket_); }
   raw_client(const raw_client&) = delete;
   raw_client& operator=(const raw_client&) = delete;

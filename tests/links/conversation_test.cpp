@@ -180,7 +180,7 @@ TEST_CASE("a node does not listen where strangers could reach it, unless told th
   };
   const auto refused = open();
   REQUIRE(!refused.has_value());
-  CHECK(refused.error().find("--insecure") != std::string::npos);
+  CHECK(refused.error().find("config.insecure") != std::string::npos);
   options.insecure = true;
   auto opened = open();
   REQUIRE(opened.has_value());

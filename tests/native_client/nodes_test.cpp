@@ -86,7 +86,7 @@ TEST_CASE("client: it uses TLS, logs in as a user, and reports a wrong password 
   config.certificates.ca = testing::test_authority{}.write(scratch / "stranger", ca.client()).ca;
   const auto untrusted = client{config}.write({"INCR", "app:n"}, duration::max());
   CHECK_MESSAGE((untrusted.is_error("CLUSTERDOWN") && untrusted.text.ends_with("nothing was done")), untrusted.text);
-  CHECK_MESSAGE(untrusted.text.find("not in config.certificates.ca") != std::string::npos, untrusted.text);
+  CHECK_MESSAGE(untrusted.text.find("not in certificates.ca") != std::string::npos, untrusted.text);
 }
 
 TEST_CASE("client: a cluster that is held at feature level 1 serves reads, and refuses writes as not run") {

@@ -238,7 +238,7 @@ TEST_CASE("O1: another cluster's or node's data directory is refused with both n
   }
   CHECK_THROWS_WITH_AS(open(disk, "red", 2),
                        doctest::Contains("belongs to cluster \"blue\"; asked for was cluster \"red\""), storage_error);
-  CHECK_THROWS_WITH_AS(open(disk, "blue", 7), doctest::Contains("belongs to node 2; asked for was node 7. Use --id 2"),
+  CHECK_THROWS_WITH_AS(open(disk, "blue", 7), doctest::Contains("belongs to node 2; asked for was node 7. Use config.id = 2"),
                        storage_error);
   CHECK(open(disk, "blue", 2).boot() == 2); // A refusal is no boot.
 }

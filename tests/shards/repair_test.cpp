@@ -328,7 +328,7 @@ TEST_CASE("repair: of two at once, the second is refused and changes nothing") {
 
 TEST_CASE("repair: two lost neighbours take two groups, and the operator learns the cost first") {
   const five_nodes all;
-  for (const auto* words : {"group 1 has lost", "group 5 has lost", "copy of node 3", "nodes 1, 2", "--accept-loss"})
+  for (const auto* words : {"group 1 has lost", "group 5 has lost", "copy of node 3", "nodes 1, 2", "accepts_loss"})
     CHECK_MESSAGE(all.refuses(1, words, false), words);
   const std::vector<group_member> lost{{peer_id{1}}, {peer_id{2}}};
   const std::map<group_id, group_repair> expected{{group_id{1}, {peer_id{3}, lost}}, {group_id{5}, {peer_id{5}, lost}}};
@@ -343,7 +343,7 @@ TEST_CASE("repair: each bad request is refused with its cause") {
   CHECK(all.refuses(9, "there is no group 9"));
   SUBCASE("level") {
     all.level = 2;
-    CHECK(all.refuses(1, "troupe upgrade finish"));
+    CHECK(all.refuses(1, "raise config.max_feature_level"));
   }
   SUBCASE("a partial partition") {
     all.reports.at(peer_id{4}).senders.insert(peer_id{2});
@@ -352,7 +352,7 @@ TEST_CASE("repair: each bad request is refused with its cause") {
   SUBCASE("a restart") {
     all.silence = least_silence - std::chrono::seconds{1};
     CHECK(all.refuses(1, "may be restarting"));
-    CHECK(all.refuses(1, "--accept-loss", false));
+    CHECK(all.refuses(1, "accepts_loss", false));
   }
   SUBCASE("a leader") {
     all.reports.at(peer_id{3}).leads[group_id{1}] = {};
@@ -364,7 +364,7 @@ TEST_CASE("repair: each bad request is refused with its cause") {
   }
   SUBCASE("too few nodes") {
     all.map.replicas = 5;
-    CHECK(all.refuses(1, "troupe member add"));
+    CHECK(all.refuses(1, "add a node with change_members"));
   }
   SUBCASE("group 0") {
     all.reports.erase(peer_id{4});

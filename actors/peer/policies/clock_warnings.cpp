@@ -1,7 +1,7 @@
 #include "actors/peer/policies/clock_warnings.hpp"
 
 #include "messages/features.hpp"
-#include "messages/library_names.hpp"
+#include "messages/terms.hpp"
 
 #include <utility>
 
@@ -12,10 +12,10 @@ namespace {
 // A data group's peer does not know the cluster's level.
 std::string remedy_for_time_ahead(const raft_state& peer) {
   if (peer.group != group_id{})
-    return std::string{sets_time_back} + " from feature level 3 on, once the group has a shard";
+    return terms().sets_time_back + " from feature level 3 on, once the group has a shard";
   if (has_feature(peer.levels.in_force, feature::time_set_back))
-    return sets_time_back;
-  return std::string{sets_time_back} + " from feature level 2 on: see troupe upgrade finish";
+    return terms().sets_time_back;
+  return terms().sets_time_back + " from feature level 2 on: " + terms().see_upgrade;
 }
 
 } // namespace
@@ -41,7 +41,8 @@ std::vector<fact> clock_warnings::step(const raft_state& peer, instant now) {
   const auto remedy = is_stuck ? remedy_for_time_ahead(peer) : std::string{};
   if (std::exchange(remedy_, remedy) != remedy && is_stuck)
     lines.push_back(fact::of(fact::weight::warn, "event=log_time_ahead ms=", peer.clock.ahead() / 1000,
-                             " why=\"log time is ahead of the clocks, so keys expire too early; ", remedy, "\""));
+                             " why=\"log time is ahead of the clocks, so " + terms().early_deadlines + "; ", remedy,
+                             "\""));
   return lines;
 }
 

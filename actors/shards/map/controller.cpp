@@ -1,5 +1,6 @@
 #include "actors/shards/map/controller.hpp"
 
+#include "messages/terms.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -146,8 +147,8 @@ std::string too_few_nodes(std::uint32_t replicas, std::size_t nodes) {
 }
 
 std::string rebalance_under_way(const shard_map& map) {
-  return "a rebalance is under way, with " + text(map.shards_to_move())
-      + " shards left to move; troupe shard status shows its progress";
+  return "a rebalance is under way, with " + text(map.shards_to_move()) + " shards left to move; "
+      + terms().shard_status + " shows its progress";
 }
 
 std::vector<group_id> balanced(std::vector<group_id> wanted, const std::set<group_id>& joined) {
@@ -251,7 +252,7 @@ std::string controller::execute(const change_command& change) {
     return "no group is named";
   for (const auto group : change.groups)
     if (!map_.groups.contains(group))
-      return "there is no group " + text(group) + "; troupe shard status lists the groups";
+      return "there is no group " + text(group) + "; " + terms().shard_status + " lists the groups";
   if (change.what == kind::move)
     return move(change);
   if (change.what == kind::remove)

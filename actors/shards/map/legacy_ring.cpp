@@ -2,6 +2,7 @@
 #include "actors/shards/map/controller.hpp"
 #include "actors/shards/map/placement_rules.hpp"
 #include "actors/shards/map/placer.hpp"
+#include "messages/terms.hpp"
 
 #include <algorithm>
 
@@ -67,7 +68,7 @@ placer::output placer::mend_ring(const shard_map& map, const membership& roster)
   };
   if (options_.repair_after && std::ranges::any_of(ring, is_overdue))
     out.blocked = {"repairs need feature level 3",
-                   "start the silent node or remove it; then run troupe upgrade finish"};
+                   "start the silent node or remove it; then " + terms().finish_upgrade};
   return out;
 }
 

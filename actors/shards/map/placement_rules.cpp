@@ -1,6 +1,7 @@
 #include "actors/shards/map/placement_rules.hpp"
 
 #include "messages/phrases.hpp"
+#include "messages/terms.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -11,10 +12,11 @@ namespace {
 
 std::string trouble_and_remedy(replica_health health) {
   switch (health) {
-  case replica_health::not_connected: return "is not connected; start it, or see troupe shard repair --help";
+  case replica_health::not_connected: return "is not connected; start it, or see " + terms().repair_help;
   case replica_health::damaged: return "has a damaged log; start the group's nodes, or see troupe recover --help";
-  case replica_health::disk_full: return "cannot write to its disk; troupe status names the cause";
-  default: return std::string{"has not caught up"} + phrases::try_again + " in a few seconds, and see troupe status";
+  case replica_health::disk_full: return "cannot write to its disk; " + terms().status + " names the cause";
+  default:
+    return std::string{"has not caught up"} + phrases::try_again + " in a few seconds, and see " + terms().status;
   }
 }
 
@@ -40,17 +42,19 @@ std::set<group_member> draining_members(const shard_map& map) {
   return draining;
 }
 
-std::expected<void, std::string> check_keeps_drain(const shard_change& change, const shard_map& map, const membership& roster) {
+std::expected<void, std::string> check_keeps_drain(const shard_change& change, const shard_map& map,
+                                                   const membership& roster) {
   if (change.what == shard_change::kind::rebalance && change.nodes.empty())
     for (const auto& each : draining_members(map))
       if (is_in_roster(roster, each))
-        return std::unexpected{"node " + text(each.id) + " is giving up its shards, as for a removal; wait until they have moved. "
-            + "To keep it, name all nodes in the rebalance: TROUPE SHARD REBALANCE NODE ..."};
+        return std::unexpected{"node " + text(each.id)
+                               + " is giving up its shards, as for a removal; wait until they have moved. "
+                               + "To keep it, name all nodes in the rebalance: " + terms().rebalance_nodes};
   return {};
 }
 
 std::expected<change_command, std::string> resolve(const shard_change& change, const membership& roster,
-                                                  std::uint32_t replicas) {
+                                                   std::uint32_t replicas) {
   change_command command{change.what, change.groups, {}, change.shard, replicas};
   for (const auto id : change.nodes) {
     const auto* member = roster.find(id);
@@ -79,8 +83,8 @@ std::string why_unsafe(const member_change& change, const shard_map& map, const 
         || (!map.configuration.joined.contains(id) && !map.is_in_use(id)))
       continue;
     if (removes)
-      return "node " + text(change.id) + " holds shards in group " + text(id)
-          + "; move them away first, as troupe member remove does";
+      return "node " + text(change.id) + " holds shards in group " + text(id) + "; move them away first, "
+          + terms().by_drain;
     auto left = group.members.size() - 1;
     std::string cause = "; a group needs three members to replace one";
     for (const auto& each : group.members) {
@@ -91,7 +95,7 @@ std::string why_unsafe(const member_change& change, const shard_map& map, const 
       if (is_in_roster(roster, each))
         cause += trouble_and_remedy(health_of(id, each.id));
       else
-        cause += "has lost its disk; start its new one, and wait until troupe shard status shows no move";
+        cause += "has lost its disk; start its new one, and wait until " + terms().shard_status + " shows no move";
     }
     if (2 * left <= group.members.size())
       return "group " + text(id) + " would lack a majority without node " + text(change.id) + cause;
@@ -100,7 +104,7 @@ std::string why_unsafe(const member_change& change, const shard_map& map, const 
 }
 
 std::expected<shard_plan, std::string> plan_change(const shard_change& change, shard_map map, cluster_facts facts,
-                                                  std::uint32_t replicas) {
+                                                   std::uint32_t replicas) {
   const bool drains = change.what == shard_change::kind::drain;
   const std::set<peer_id> named{change.nodes.begin(), change.nodes.end()};
   if (named.size() < change.nodes.size())
@@ -130,7 +134,7 @@ std::expected<shard_plan, std::string> plan_change(const shard_change& change, s
     for (const auto& each : map.groups.at(id).members)
       if (!drains && map.notes.absent.contains(each.id))
         return std::unexpected{"node " + text(each.id)
-            + " is not connected, and not all its shards were repaired; start it, or remove it"};
+                               + " is not connected, and not all its shards were repaired; start it, or remove it"};
   std::erase_if(facts.nodes, [&](const auto& each) { return !drains && map.notes.absent.contains(each.first); });
   replicas = map.replicas != 0 ? map.replicas : replicas;
   if (facts.nodes.size() < replicas)
@@ -138,7 +142,7 @@ std::expected<shard_plan, std::string> plan_change(const shard_change& change, s
   auto [plan, unplaced] = drains ? plan_successors(map, facts, leaving) : plan_rebalance(map, facts, replicas);
   if (unplaced > 0)
     return std::unexpected{text(unplaced) + " shards find no connected nodes with room in suitable zones; "
-        + "start the nodes that are down, add one, or raise a memory limit"};
+                           + "start the nodes that are down, add one, or raise a memory limit"};
   if (!drains && !change.is_dry_run && !changes_placement(plan, map) && map.shards_to_move() > 0)
     return std::unexpected{rebalance_under_way(map)};
   return std::move(plan);

@@ -20,11 +20,12 @@ namespace troupe::sharding {
 [[nodiscard]] std::set<group_member> draining_members(const shard_map& map);
 
 /// Fails if a rebalance of all nodes must wait for a drain.
-[[nodiscard]] std::expected<void, std::string> check_keeps_drain(const shard_change& change, const shard_map& map, const membership& roster);
+[[nodiscard]] std::expected<void, std::string> check_keeps_drain(const shard_change& change, const shard_map& map,
+                                                                 const membership& roster);
 
 /// Names each node of `change` with its disk. Otherwise returns why it cannot.
 [[nodiscard]] std::expected<change_command, std::string> resolve(const shard_change& change, const membership& roster,
-                                                                std::uint32_t replicas);
+                                                                 std::uint32_t replicas);
 
 /// Returns why a change of members would put shards at risk; empty if it does not.
 [[nodiscard]] std::string why_unsafe(const member_change& change, const shard_map& map, const membership& roster,
@@ -32,6 +33,6 @@ namespace troupe::sharding {
 
 /// Plans a rebalance or a drain. Otherwise returns why it cannot. `replicas` counts before the first rebalance.
 [[nodiscard]] std::expected<shard_plan, std::string> plan_change(const shard_change& change, shard_map map,
-                                                                cluster_facts facts, std::uint32_t replicas);
+                                                                 cluster_facts facts, std::uint32_t replicas);
 
 } // namespace troupe::sharding

@@ -3,6 +3,7 @@
 #include "actors/shards/map/placement_rules.hpp"
 #include "messages/features.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/terms.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -149,7 +150,7 @@ placer::output placer::rereplicate(const shard_map& map, const cluster_facts& fa
     const bool is_overdue = options_.repair_after && has_been(each.id, false, *options_.repair_after);
     if (is_overdue && !is_one_zone)
       out.blocked = {"the silent nodes " + ids_with_commas(silent) + " share no zone, so this may be a partition",
-                     "start them, or run troupe member remove for each that is lost"};
+                     "start them, or " + terms().remove_each + " that is lost"};
     else if (is_overdue && returning != members.end() && !map.notes.absent.contains(each.id)
              && delay_rereplication(each.id))
       out.blocked = {"node " + text(returning->id) + " has just returned, and node " + text(each.id) + " may follow",

@@ -4,6 +4,7 @@
 #include "actors/shards/map/controller.hpp"
 #include "actors/shards/map/shard_view.hpp"
 #include "messages/mutant_names.hpp"
+#include "messages/terms.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -157,7 +158,7 @@ void mover::await_reservation() {
   if (now_ - since < (frozen_at_ ? limits_.timeout : reservation_timeout))
     enter_after(stage::reading, between_step_retries);
   else
-    cancel("a member of the target cannot reserve memory for the shard; raise its --max-memory");
+    cancel("a member of the target cannot reserve memory for the shard; " + terms().raise_memory);
 }
 
 void mover::receive_from_target(const move_report& report) {

@@ -4,6 +4,7 @@
 #include "messages/features.hpp"
 #include "messages/mutant_names.hpp"
 #include "messages/phrases.hpp"
+#include "messages/terms.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -77,7 +78,7 @@ std::string why_not_lost(const std::vector<group_member>& lost, const repair_fac
   }
   if (remaining < facts.map.replicas)
     return "each shard needs " + text(facts.map.replicas) + " nodes, and only " + text(remaining)
-        + " are connected; add a node with troupe member add, start it, and give the command again";
+        + " are connected; add a node with " + terms().add_member + ", start it, and give the command again";
   return {};
 }
 
@@ -95,7 +96,8 @@ std::string loss_in_words(const give_up_command& command, const std::vector<grou
       words += " Shard " + text(shard) + " was moving to group " + text(move.to) + ", and may lose all its data.";
   if (!lost.empty())
     words += " The repair removes " + named_nodes(lost) + " from the cluster for good.";
-  return words + phrases::if_disks_return + " can come back, start their nodes instead. Otherwise add --accept-loss";
+  return words + phrases::if_disks_return + " can come back, start their nodes instead. Otherwise "
+      + terms().accept_loss;
 }
 
 } // namespace
@@ -122,10 +124,11 @@ std::expected<give_up_command, std::string> plan_repair(group_id group, bool acc
   const auto name = "group " + text(group);
   const auto is_connected = [&](peer_id id) { return facts.report_of(id) != nullptr; };
   if (facts.roster.members.empty() || !is_quorum(facts.roster.ids(), is_connected))
-    return std::unexpected{"a repair needs a majority of group 0, and this node is connected to none; start more nodes, or see troupe "
-           "recover --help"};
+    return std::unexpected{
+        "a repair needs a majority of group 0, and this node is connected to none; start more nodes, or see troupe "
+        "recover --help"};
   if (!map.groups.contains(group))
-    return std::unexpected{"there is no " + name + "; troupe shard status lists the groups"};
+    return std::unexpected{"there is no " + name + "; " + terms().shard_status + " lists the groups"};
   const auto has_majority = [&](group_id id, const group_census& census) {
     return 2 * census.voters > map.groups.at(id).members.size();
   };
@@ -133,13 +136,14 @@ std::expected<give_up_command, std::string> plan_repair(group_id group, bool acc
   // A node that has lost its power counts as connected for a few seconds.
   if (has_majority(group, asked))
     return std::unexpected{name + " still has its majority, "
-        + (connected_leader(group, asked, facts) != nobody
-               ? "so it needs no repair; see troupe status"
-               : std::string{"but no leader"} + phrases::try_again + ", and see troupe status")};
+                           + (connected_leader(group, asked, facts) != nobody
+                                  ? "so it needs no repair; see " + terms().status
+                                  : std::string{"but no leader"} + phrases::try_again + ", and see " + terms().status)};
   if (!has_or_gets_shards(group, map))
     return std::unexpected{name + " holds no shards, so it needs no repair"};
   if (!has_feature(facts.level, feature::unsafe_recovery))
-    return std::unexpected{"a repair needs feature level 3; run troupe upgrade finish, or see troupe recover --help"};
+    return std::unexpected{"a repair needs feature level 3; " + terms().finish_upgrade
+                           + ", or see troupe recover --help"};
   const auto& lost = asked.silent;
   if (auto why = why_not_lost(lost, facts); !why.empty())
     return std::unexpected{why};
@@ -154,11 +158,12 @@ std::expected<give_up_command, std::string> plan_repair(group_id group, bool acc
     if (id != group && !(falls_with_them && has_or_gets_shards(id, map)))
       continue;
     if (const auto leader = connected_leader(id, census, facts); leader != nobody)
-      return std::unexpected{"node " + text(leader) + " still leads group " + text(id) + phrases::try_again + ", and see troupe status"};
+      return std::unexpected{"node " + text(leader) + " still leads group " + text(id) + phrases::try_again
+                             + ", and see " + terms().status};
     const auto survivor = choose_survivor(id, census, facts);
     if (!survivor)
       return std::unexpected{"a member of group " + text(id) + " has not opened its replica yet" + phrases::try_again
-          + ", and see troupe status"};
+                             + ", and see " + terms().status};
     command.groups[id] = {*survivor,
                           TROUPE_MUTANT(recovery_without_fencing) ? std::vector<group_member>{} : census.silent};
     if (census.connected.size() == each.members.size())
@@ -168,8 +173,9 @@ std::expected<give_up_command, std::string> plan_repair(group_id group, bool acc
     return std::unexpected{loss_in_words(command, lost, map)};
   for (const auto& each : lost)
     if (!facts.is_silent_for(each.id, least_silence))
-      return std::unexpected{"node " + text(each.id) + " counts as lost only after " + std::to_string(least_silence.count())
-          + " seconds of silence, since it may be restarting" + phrases::try_again + " then"};
+      return std::unexpected{"node " + text(each.id) + " counts as lost only after "
+                             + std::to_string(least_silence.count()) + " seconds of silence, since it may be restarting"
+                             + phrases::try_again + " then"};
   return command;
 }
 

@@ -40,6 +40,6 @@ struct repair_facts {
 /// Returns the command that repairs `group`, or why there is none. Without `accepts_loss` it returns what may be lost.
 /// The command also gives up the other groups that the lost nodes leave without a majority.
 [[nodiscard]] std::expected<give_up_command, std::string> plan_repair(group_id group, bool accepts_loss,
-                                                                     const repair_facts& facts);
+                                                                      const repair_facts& facts);
 
 } // namespace troupe::sharding

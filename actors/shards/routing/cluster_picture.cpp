@@ -1,6 +1,7 @@
 #include "actors/shards/routing/cluster_picture.hpp"
 
 #include "messages/mutant_names.hpp"
+#include "messages/terms.hpp"
 #include "messages/text.hpp"
 
 #include <algorithm>
@@ -178,7 +179,7 @@ std::string cluster_picture::why_no_memory(const shard_map& map, shard_id shard,
       need += earlier.number < move.number ? need_of(node, other, earlier) : 0;
     if (need > *report->budget + std::min(report->evictable, spare_memory))
       return "node " + text(node.id) + " needs " + text((need >> 20) + 1) + " MiB of memory for the move, and has "
-          + text(*report->budget >> 20) + "; raise its --max-memory, or choose another group";
+          + text(*report->budget >> 20) + "; " + terms().raise_memory + ", or choose another group";
   }
   return {};
 }

@@ -9,8 +9,8 @@
 #include "app/cli/standard_streams.hpp"
 #include "app/cli/tool_client.hpp"
 #include "app/connection/refusals.hpp"
-#include "messages/library_names.hpp"
 #include "messages/phrases.hpp"
+#include "messages/terms.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -168,9 +168,8 @@ void print_invitation(std::ostream& out, const member_settings& settings, const 
 
 void print_move(tool_client& client, const member_settings& settings, bool is_embedded) {
   const auto address = to_string(settings.address);
-  const auto advice = "restart it with --listen " + shell_word(address);
-  std::cout << "done: node " << settings.id << " is at " << address << "; "
-            << (is_embedded ? with_library_names(advice) : advice) << std::endl;
+  std::cout << "done: node " << settings.id << " is at " << address << "; restart it with "
+            << (is_embedded ? advice_terms{} : terms()).listen_at << shell_word(address) << std::endl;
   for (const auto& row : member_rows(client))
     if (row.elements[2].text == address && row.elements[0].text != std::to_string(settings.id))
       std::cerr << "warning: node " << in_plain(row.elements[0].text)

@@ -145,7 +145,6 @@ void set_up_logging(const node_settings& settings) {
   logger->set_formatter(std::make_unique<line_formatter>(settings.logs_as));
   logger->set_level(spdlog::level::from_str(settings.log_level));
   log_to(std::move(logger));
-  log_server_names();
 }
 
 void log_for_script(int severity, std::string_view text) {

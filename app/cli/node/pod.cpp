@@ -77,10 +77,9 @@ std::string missing_ticket(node_settings& settings) {
           "if that volume is lost, run troupe member replace {} in another pod, and write its output to {} in this one",
           settings.id.value(), path)
       : "give this pod that volume. " + lost_disk_remedy(settings.id, false);
-  return fmt::format(
-      "event=waiting_for_ticket why={} remedy={}",
-      in_log_quotes("the members know this node with another volume, and " + path + ": " + read.error()),
-      in_log_quotes(remedy));
+  return fmt::format("event=waiting_for_ticket why={} remedy={}",
+                     in_log_quotes("the members know this node with another volume, and " + path + ": " + read.error()),
+                     in_log_quotes(remedy));
 }
 
 } // namespace

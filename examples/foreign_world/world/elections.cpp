@@ -1,5 +1,7 @@
 #include "world/scenarios.hpp"
 
+#include "messages/terms.hpp"
+
 namespace world {
 
 namespace {

@@ -1,5 +1,7 @@
 #include "world/tester.hpp"
 
+#include "messages/terms.hpp"
+
 #include <algorithm>
 #include <map>
 
