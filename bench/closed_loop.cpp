@@ -1,7 +1,7 @@
 // Clients that each send a pipeline of SETs or GETs, wait for its replies, and send the next. Prints requests a second.
 // With set-wait, each pipeline ends in a WAIT 1 0 that is not counted; redis-benchmark cannot send that.
 // With watch, a request is a transaction in three round trips: WATCH, GET, and MULTI with SET and EXEC.
-#include "tests/bench/loopback.hpp"
+#include "bench/loopback.hpp"
 
 #include <chrono>
 #include <random>

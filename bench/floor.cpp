@@ -3,7 +3,7 @@
 // A write is answered when nodes 0 and 1 have synced it, a read after a round trip to node 1. Node 2 gets the writes
 // each 4 ms. The leader syncs on a second thread, a follower on its only one.
 // It serves closed_loop.cpp: requests are counted by their '*', those of two words are reads, and replies are fixed.
-#include "tests/bench/loopback.hpp"
+#include "bench/loopback.hpp"
 
 #include <fcntl.h>
 #include <sys/eventfd.h>

@@ -67,7 +67,7 @@ endforeach()
 
 configure_package_config_file(${CMAKE_CURRENT_LIST_DIR}/troupe-config.cmake.in
                               ${PROJECT_BINARY_DIR}/package/troupe-config.cmake INSTALL_DESTINATION ${package_dir})
-# Programs written for the last release still build: tests/released checks that.
+# Programs written for the last release still build: tests/release/released checks that.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/package/troupe-config-version.cmake
                                  COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/package/troupe-config.cmake

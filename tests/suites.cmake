@@ -16,7 +16,7 @@ function(troupe_python_tests title label file class)
   foreach(case IN LISTS cases)
     string(REGEX REPLACE "^test_|_" " " name "${case}")
     add_test(NAME "${title}:${name}"
-             COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/migration python3 -B
+             COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/server/migration python3 -B
                      ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY} ${ARGN} -v ${class}.${case})
     set_tests_properties("${title}:${name}" PROPERTIES TIMEOUT 900 LABELS ${label}
                          SKIP_REGULAR_EXPRESSION "this test needs")

@@ -1,4 +1,4 @@
-#include "app/cli/cert/authority.hpp"
+#include "actors/tls/authority.hpp"
 
 #include "actors/tls/pem.hpp"
 #include "app/users/passwords.hpp"

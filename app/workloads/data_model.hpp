@@ -1,6 +1,6 @@
 /// \file
 /// What keys of every type do when one command is carried out after another: the data model in few words, without its
-/// code. tests/app holds the two against each other.
+/// code. tests/server/app holds the two against each other.
 #pragma once
 
 #include "app/workloads/data_state.hpp"

@@ -103,7 +103,7 @@ class RedisBenchmark(Counted):
 
 
 class ClosedLoop(Counted):
-    """SET, GET or transactions from tests/bench/closed_loop.cpp, the one client that can drive all yardsticks."""
+    """SET, GET or transactions from bench/closed_loop.cpp, the one client that can drive all yardsticks."""
 
     keys = 100000
 
@@ -170,7 +170,7 @@ class BullJobs(Counted):
 
     def send(self, server: Server, requests: int) -> float:
         assert isinstance(server, (Troupe, Redis))
-        run_step([f"{TOP}/tests/programs/install_packages.sh", self.packages], TOP)
+        run_step([f"{TOP}/tests/server/programs/install_packages.sh", self.packages], TOP)
         return float(run_client(["env", f"NODE_PATH={self.packages}/node_modules", "node",
                                  f"{TOP}/script/measuring/bullmq_jobs.js", str(server.port()), str(requests)]))
 
@@ -243,7 +243,7 @@ class EtcdCalls(Counted):
 
 
 class Proposals:
-    """Entries proposed within a node's process. tests/bench/library_bench.hpp explains the verbs."""
+    """Entries proposed within a node's process. bench/library_bench.hpp explains the verbs."""
 
     def __init__(self, entries: int, proposals: int, size: int = 128, verb: str = "run") -> None:
         self.entries, self.proposals, self.size, self.verb = entries, proposals, size, verb

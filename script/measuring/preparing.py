@@ -92,18 +92,18 @@ def build_release(which: str, target: str) -> str:
     os.makedirs(tree, exist_ok=True)
     run_step(["git", "archive", "--output", f"{tree}.tar", RELEASES[which]], TOP)
     run_step(["tar", "-xf", f"{tree}.tar"], tree)  # Files get the commit's time, so nothing is compiled twice.
-    if not os.path.exists(f"{tree}/tests/bench/library_bench.cpp"):
+    if not os.path.exists(f"{tree}/bench/library_bench.cpp"):
         with open(f"{tree}/CMakeLists.txt", "a") as lists:
-            lists.write(f'add_executable(library_bench "{TOP}/tests/bench/library_bench.cpp")\n'
+            lists.write(f'add_executable(library_bench "{TOP}/bench/library_bench.cpp")\n'
                         "target_include_directories(library_bench PRIVATE include)\n"
                         "target_link_libraries(library_bench PRIVATE troupe_library)\n")
     return build_in(tree, [target])[0]
 
 
 def compile_tool(name: str, *flags: str) -> str:
-    """The path of what g++ makes of a source in tests/bench that needs nothing of Troupe."""
-    source, made = f"{TOP}/tests/bench/{name}.cpp", f"{TOP}/build/measuring/{name}"
-    newest = max(os.path.getmtime(path) for path in (source, *glob.glob(f"{TOP}/tests/bench/*.hpp")))
+    """The path of what g++ makes of a source in bench that needs nothing of Troupe."""
+    source, made = f"{TOP}/bench/{name}.cpp", f"{TOP}/build/measuring/{name}"
+    newest = max(os.path.getmtime(path) for path in (source, *glob.glob(f"{TOP}/bench/*.hpp")))
     if not os.path.exists(made) or os.path.getmtime(made) < newest:
         os.makedirs(os.path.dirname(made), exist_ok=True)
         run_step(["g++", "-std=c++23", "-O2", "-pthread", "-I.", *flags, source, "-o", made], TOP)

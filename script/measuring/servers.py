@@ -228,7 +228,7 @@ class WaitingRedis(Redis):
 
 
 class Floor(Processes):
-    """The least that three durable replicas can do; see tests/bench/floor.cpp."""
+    """The least that three durable replicas can do; see bench/floor.cpp."""
 
     def __init__(self, program: str, directory: str, port: int) -> None:
         super().__init__(directory)
@@ -302,7 +302,7 @@ class Etcd(Processes):
 
 
 class Counters(Processes):
-    """Three nodes of a program that embeds a Raft library; see tests/bench/library_bench.hpp."""
+    """Three nodes of a program that embeds a Raft library; see bench/library_bench.hpp."""
 
     def __init__(self, command: Sequence[str], directory: str, base: int) -> None:
         super().__init__(directory)

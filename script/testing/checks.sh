@@ -106,7 +106,7 @@ run_check() {
     installed) build release suite_installed && run release "$(script/build --jobs)" -L '^installed$' ;;
     released) build release suite_installed && run release "$(script/build --jobs)" -L '^released$' -E 'upgrades|the programs of' ;;
     course) as_test script/labs 2A 2B 2C 2D 3 4 ;;
-    package) build package && as_test bash "$PWD/tests/installed/package.sh" "$PWD"/build/package{,/trial} g++ -Og ;;
+    package) build package && as_test bash "$PWD/tests/release/installed/package.sh" "$PWD"/build/package{,/trial} g++ -Og ;;
     upgrade-*) build release process_tests rooms && run release "$cores" -R "^released: .* of ${1#*-} upgrades" ;;
     epoll) build release && TROUPE_IO=epoll real_processes ;;
     tsan) build tsan && TROUPE_SEEDS=2 run tsan "$cores" ;;

@@ -112,14 +112,14 @@ class Scripts(unittest.TestCase):
 
     def test_labs_refuses_a_typo_before_it_installs(self):
         self.write("broken-setup")
-        self.write("tests/stories/course_2a.cpp", 'TEST_CASE("2A-1: one")')
+        self.write("tests/simulated/stories/course_2a.cpp", 'TEST_CASE("2A-1: one")')
         for typo in "2E", "2A-2", "2", "3", "--all":
             self.assertIn("no part or test", self.call("script/labs", typo, code=2))
         self.assertIn("the seed must", self.call("script/labs", "2A", code=2, TROUPE_SEED="0"))
         self.assertIn("minutes", self.call("script/labs", "2a", "2A-1", code=1))
 
     def test_labs_goes_on_after_a_failure_and_reports_it(self):
-        self.write("tests/stories/course_2a.cpp", 'TEST_CASE("2A-1: one")')
+        self.write("tests/simulated/stories/course_2a.cpp", 'TEST_CASE("2A-1: one")')
         self.write("script/build", "#!/bin/sh\n")
         self.write("build/labs/bin/course_tests", "#!/bin/sh\ncase $1 in --list*) echo 2A-2: two; echo 2A-1: one ;;\n"
                    "*2A-1*) echo no leader; exit 1 ;; *) echo passed: 9 bytes ;; esac\n")

@@ -1,6 +1,6 @@
 /// \file
 /// What a key of the key-value store does when it does one thing after another: app/store/store.hpp in few words, without
-/// its code. tests/app holds the two against each other.
+/// its code. tests/server/app holds the two against each other.
 #pragma once
 
 #include <cstdint>

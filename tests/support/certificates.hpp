@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/tls/session.hpp"
-#include "app/cli/cert/authority.hpp"
+#include "actors/tls/authority.hpp"
 
 #include <ctime>
 #include <filesystem>
@@ -23,7 +23,7 @@ inline constexpr std::int64_t day_seconds = 86'400;
 struct test_authority {
   cert::key_pair pair = cert::new_authority("troupe", valid_for(1000 * day_seconds));
 
-  /// For both ends of a connection, on loopback and on the hosts of tests/hosts.
+  /// For both ends of a connection, on loopback and on the hosts of tests/server/namespaces.
   [[nodiscard]] cert::key_pair named(const std::string& uri, const cert::validity& valid = valid_for()) const {
     return cert::issue(pair, {"test", uri, {"127.0.0.1", "10.77.1.2", "10.77.2.2", "10.77.3.2"}}, valid);
   }

@@ -1,4 +1,4 @@
-#include "tests/hosts/network.hpp"
+#include "tests/support/network.hpp"
 
 #include <doctest/doctest.h>
 

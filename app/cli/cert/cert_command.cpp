@@ -3,7 +3,7 @@
 #include "actors/support/shell_word.hpp"
 #include "actors/tls/names.hpp"
 #include "app/cli/backup/backup_file.hpp"
-#include "app/cli/cert/authority.hpp"
+#include "actors/tls/authority.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>

@@ -36,7 +36,7 @@ course_unit(course_raft stage stage/engine/runtime stage/network/network stage/n
 course_unit(course_raft messages messages/*)
 course_unit(course_raft persistence persistence/*)
 
-course_unit(course_tests course tests/support/course tests/support/logs tests/support/seeds tests/stories/course_*)
+course_unit(course_tests course tests/support/course tests/support/logs tests/support/seeds tests/simulated/stories/course_*)
 course_unit(course_tests main tests/support/main)
 
 course_unit(course_stage scripted stage/scripted/* actors/port/port actors/port/courier actors/port/remote_guard

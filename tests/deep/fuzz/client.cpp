@@ -3,8 +3,8 @@
 #include "actors/connect/client_connections.hpp"
 #include "actors/connect/handle_core.hpp"
 #include "actors/connect/host_connection.hpp"
-#include "tests/fuzz/checksums.hpp"
-#include "tests/fuzz/input.hpp"
+#include "tests/deep/fuzz/checksums.hpp"
+#include "tests/deep/fuzz/input.hpp"
 
 using namespace troupe;
 

@@ -1,6 +1,6 @@
 // Messages between peers. Input: u16 type | u32 group | u16 length of the head | head | tail.
-#include "tests/fuzz/checksums.hpp"
-#include "tests/fuzz/input.hpp"
+#include "tests/deep/fuzz/checksums.hpp"
+#include "tests/deep/fuzz/input.hpp"
 #include "troupe/message_codec.hpp"
 
 using namespace troupe;

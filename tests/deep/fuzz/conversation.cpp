@@ -1,9 +1,9 @@
 // Conversations of clients with a node, down to the store: answers come late, in parts, as refusals. Input: steps, each
 // u8 what | u8 how much, and, if the step is words of a client, that many bytes. In an input of odd size,
 // arguments of over 4 bytes go through the log in pieces.
-#include "tests/app/fake_node.hpp"
-#include "tests/fuzz/input.hpp"
-#include "tests/fuzz/replies.hpp"
+#include "tests/server/app/fake_node.hpp"
+#include "tests/deep/fuzz/input.hpp"
+#include "tests/deep/fuzz/replies.hpp"
 
 using namespace troupe;
 

@@ -5,7 +5,7 @@
 
 #include "persistence/disk_identity.hpp"
 #include "stage/disk/simulated_disk.hpp"
-#include "tests/fuzz/checksums.hpp"
+#include "tests/deep/fuzz/checksums.hpp"
 
 #include <algorithm>
 #include <cstdint>

@@ -2,8 +2,8 @@
 #include "actors/link/frame.hpp"
 #include "actors/link/hello.hpp"
 #include "messages/wire.hpp"
-#include "tests/fuzz/checksums.hpp"
-#include "tests/fuzz/input.hpp"
+#include "tests/deep/fuzz/checksums.hpp"
+#include "tests/deep/fuzz/input.hpp"
 
 using namespace troupe;
 

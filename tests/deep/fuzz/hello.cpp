@@ -1,6 +1,6 @@
 // How two ends of a link introduce themselves and part. Input: the head of a hello or of a closing frame.
 #include "actors/link/hello.hpp"
-#include "tests/fuzz/input.hpp"
+#include "tests/deep/fuzz/input.hpp"
 
 using namespace troupe;
 

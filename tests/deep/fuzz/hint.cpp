@@ -1,8 +1,8 @@
 // A hint file, whoever wrote it. Input: u8 what to mend | two copies of 512 bytes. Bits of the first: 1 magic, version
 // and owner; 2 the first copy's checksum; 4 the second's; 8 nothing is missing of the file.
 #include "persistence/hint_file.hpp"
-#include "tests/fuzz/disk.hpp"
-#include "tests/fuzz/input.hpp"
+#include "tests/deep/fuzz/disk.hpp"
+#include "tests/deep/fuzz/input.hpp"
 
 #include <optional>
 

@@ -5,8 +5,8 @@
 #include "persistence/log_dump.hpp"
 #include "persistence/log_inspection.hpp"
 #include "persistence/log_storage.hpp"
-#include "tests/fuzz/disk.hpp"
-#include "tests/fuzz/input.hpp"
+#include "tests/deep/fuzz/disk.hpp"
+#include "tests/deep/fuzz/input.hpp"
 
 #include <limits>
 #include <sstream>

@@ -1,7 +1,7 @@
 // Bytes for `cjson`, `cmsgpack` and `struct`. The first byte chooses the codec; for `struct` a zero byte ends the
 // format. What is decoded is encoded, and then survives another round unchanged. Every value becomes one whole reply.
 #include "app/scripts/lua/interpreter.hpp"
-#include "tests/fuzz/replies.hpp"
+#include "tests/deep/fuzz/replies.hpp"
 #include "troupe/assert.hpp"
 
 #include <array>

@@ -1,7 +1,7 @@
 // Replies as `troupe::client` and the tools read them from whoever answers. Input: u8 how to cut | the stream.
 #include "actors/client/resp_reply_reader.hpp"
-#include "tests/fuzz/input.hpp"
-#include "tests/fuzz/replies.hpp"
+#include "tests/deep/fuzz/input.hpp"
+#include "tests/deep/fuzz/replies.hpp"
 
 using namespace troupe;
 

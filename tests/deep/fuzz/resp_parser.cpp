@@ -2,7 +2,7 @@
 #include "app/protocol/reply.hpp"
 #include "app/protocol/inline_words.hpp"
 #include "app/protocol/parser.hpp"
-#include "tests/fuzz/input.hpp"
+#include "tests/deep/fuzz/input.hpp"
 
 #include <fmt/format.h>
 

@@ -4,8 +4,8 @@
 #include "app/kv/stream.hpp"
 #include "app/store/execute.hpp"
 #include "messages/features.hpp"
-#include "tests/fuzz/input.hpp"
-#include "tests/fuzz/replies.hpp"
+#include "tests/deep/fuzz/input.hpp"
+#include "tests/deep/fuzz/replies.hpp"
 
 #include <string>
 #include <vector>

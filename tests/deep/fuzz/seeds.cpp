@@ -13,9 +13,9 @@
 #include "persistence/log_storage.hpp"
 #include "persistence/snapshot_file.hpp"
 #include "persistence/vote_file.hpp"
-#include "tests/fuzz/disk.hpp"
-#include "tests/fuzz/snapshots.hpp"
-#include "tests/cores/codec_samples.hpp"
+#include "tests/deep/fuzz/disk.hpp"
+#include "tests/deep/fuzz/snapshots.hpp"
+#include "tests/unit/cores/codec_samples.hpp"
 
 #include <filesystem>
 #include <fstream>

@@ -3,7 +3,7 @@
 #include "actors/shards/group/host.hpp"
 #include "actors/shards/map/controller.hpp"
 #include "actors/shards/routing/status_exchange.hpp"
-#include "tests/fuzz/input.hpp"
+#include "tests/deep/fuzz/input.hpp"
 
 #include <stdexcept>
 

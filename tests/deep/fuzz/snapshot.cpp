@@ -1,8 +1,8 @@
 // A snapshot's file, whoever wrote it. Input: u8 what to mend | u8 where to read | the file. Bits of the first: 1
 // magic, version and owner; 2 the checksums, in their order; 4 what the footer counts, and the header at the end.
 #include "persistence/snapshot_store.hpp"
-#include "tests/fuzz/disk.hpp"
-#include "tests/fuzz/input.hpp"
+#include "tests/deep/fuzz/disk.hpp"
+#include "tests/deep/fuzz/input.hpp"
 
 using namespace troupe;
 

@@ -4,9 +4,9 @@
 #include "app/store/store.hpp"
 #include "app/commands/rdb/dump_bytes.hpp"
 #include "app/store/execute.hpp"
-#include "tests/fuzz/input.hpp"
-#include "tests/fuzz/replies.hpp"
-#include "tests/fuzz/snapshots.hpp"
+#include "tests/deep/fuzz/input.hpp"
+#include "tests/deep/fuzz/replies.hpp"
+#include "tests/deep/fuzz/snapshots.hpp"
 
 #include <cctype>
 #include <stdexcept>

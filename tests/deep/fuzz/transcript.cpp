@@ -1,7 +1,7 @@
 // What a client is told must not depend on how its words are cut, nor on when they are answered: reads and writes go
 // different ways through a node, and may not overtake each other. Input: u8 how to cut | the stream.
-#include "tests/app/fake_node.hpp"
-#include "tests/fuzz/input.hpp"
+#include "tests/server/app/fake_node.hpp"
+#include "tests/deep/fuzz/input.hpp"
 
 using namespace troupe;
 

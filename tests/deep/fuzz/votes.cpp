@@ -2,8 +2,8 @@
 // second ones. Bits of the first: 1 magic, version and owner; 2 as many slots as there are; 4 the header's checksum;
 // 8 the slots' checksums; 16 the numbers of the slots; 32 second copies like the first.
 #include "persistence/vote_file.hpp"
-#include "tests/fuzz/disk.hpp"
-#include "tests/fuzz/input.hpp"
+#include "tests/deep/fuzz/disk.hpp"
+#include "tests/deep/fuzz/input.hpp"
 
 #include <map>
 

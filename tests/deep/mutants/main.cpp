@@ -10,18 +10,18 @@
 #include "stage/shards/lab_workload.hpp"
 #include "stage/shards/repair_story.hpp"
 #include "stage/simulation.hpp"
-#include "tests/library/jobs.hpp"
-#include "tests/library/leases.hpp"
-#include "tests/mutants/ended_session.hpp"
-#include "tests/mutants/known_seeds.hpp"
-#include "tests/mutants/reordered_queries.hpp"
-#include "tests/mutants/thin_follower.hpp"
-#include "tests/mutants/unawaited_replica.hpp"
-#include "tests/persistence/shared_log_story.hpp"
-#include "tests/scripted/group_story.hpp"
-#include "tests/scripted/handle_story.hpp"
-#include "tests/scripted/slow_counter.hpp"
-#include "tests/scripted/slow_services.hpp"
+#include "tests/library/replicated/jobs.hpp"
+#include "tests/library/replicated/leases.hpp"
+#include "tests/deep/mutants/ended_session.hpp"
+#include "tests/deep/mutants/known_seeds.hpp"
+#include "tests/simulated/shard_moves/reordered_queries.hpp"
+#include "tests/simulated/stories/thin_follower.hpp"
+#include "tests/deep/mutants/unawaited_replica.hpp"
+#include "tests/unit/persistence/shared_log_story.hpp"
+#include "tests/simulated/scripted_cluster/group_story.hpp"
+#include "tests/simulated/scripted_cluster/handle_story.hpp"
+#include "tests/simulated/scripted_cluster/slow_counter.hpp"
+#include "tests/simulated/scripted_cluster/slow_services.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -167,7 +167,7 @@ run_options with_clocks_ahead(run_options run) {
   return run;
 }
 
-/// What `troupe sim --mutant NAME --seed N` plays; R12 with `--peers 3 --plan tests/mutants/comebacks.plan`, or it
+/// What `troupe sim --mutant NAME --seed N` plays; R12 with `--peers 3 --plan tests/deep/mutants/comebacks.plan`, or it
 /// would need hundreds of seeds. For a mutant that needs Redis clients, every run has just those.
 /// For T2, D13 and D14, every run has wall clocks and is not served.
 /// A mutant of a lasting condition is played with `--hours 1s`, and with `--faults` of that one kind.
@@ -190,29 +190,29 @@ run_options run_for(mutant awake, std::uint64_t seed) {
     return with_clocks_ahead(plan_run(seed, options));
   if (awake == mutant::H18) {
     options.lasts = std::chrono::seconds{14};
-    return with_plan(plan_run(seed, options), "tests/mutants/lost-reports.plan");
+    return with_plan(plan_run(seed, options), "tests/deep/mutants/lost-reports.plan");
   }
   if (awake != mutant::R12)
     return plan_run(seed, options);
   options.nodes = 3;
-  return with_plan(plan_run(seed, options), "tests/mutants/comebacks.plan");
+  return with_plan(plan_run(seed, options), "tests/deep/mutants/comebacks.plan");
 }
 
 /// Returns the scenario for a mutant that chance hardly ever finds; empty for the others.
 std::string scenario_for(mutant awake) {
   switch (awake) {
-  case mutant::E15: return "tests/mutants/after-a-failover.scenario";
+  case mutant::E15: return "tests/deep/mutants/after-a-failover.scenario";
   case mutant::E16: return "stage/lessons/16-resent-vote.scenario";
   case mutant::E17: return "stage/lessons/17-equal-timeouts.scenario";
   case mutant::R15: return "stage/lessons/11-old-reply.scenario";
   case mutant::R16: return "stage/lessons/06-fast-backup.scenario";
   case mutant::P3:
-  case mutant::P4: return "tests/mutants/damaged-witness.scenario";
-  case mutant::M3: return "tests/mutants/truncated-change.scenario";
+  case mutant::P4: return "tests/deep/mutants/damaged-witness.scenario";
+  case mutant::M3: return "tests/deep/mutants/truncated-change.scenario";
   case mutant::P16: return "stage/lessons/14-forgotten-log.scenario";
-  case mutant::S2: return "tests/mutants/snapshot-within-the-log.scenario";
-  case mutant::S4: return "tests/mutants/late-snapshot.scenario";
-  case mutant::Q4: return "tests/mutants/late-refusal.scenario";
+  case mutant::S2: return "tests/deep/mutants/snapshot-within-the-log.scenario";
+  case mutant::S4: return "tests/deep/mutants/late-snapshot.scenario";
+  case mutant::Q4: return "tests/deep/mutants/late-refusal.scenario";
   case mutant::Q9: return "stage/scenarios/follower-read-late-reply.scenario";
   case mutant::Q10: return "stage/scenarios/follower-read-damaged-log.scenario";
   case mutant::Q11: return "stage/scenarios/follower-read-old-term.scenario";
@@ -297,7 +297,7 @@ run_result play_with(mutant meant, std::uint64_t seed) {
     if (meant != mutant::H20)
       return play(seed, plan_run(seed, options), make_lab_workload);
     options.lasts = std::chrono::seconds{24}; // Chance hardly ever cuts one link for long, and nothing else.
-    return play(seed, with_plan(plan_run(seed, options), "tests/mutants/cut-link.plan"), make_lab_workload);
+    return play(seed, with_plan(plan_run(seed, options), "tests/deep/mutants/cut-link.plan"), make_lab_workload);
   }
   if (meant >= mutant::G1 && meant <= mutant::G11)
     return library::play_leases(seed);

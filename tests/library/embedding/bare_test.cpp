@@ -1,5 +1,5 @@
 // The bare interface: peers in an actor system of the test's, that speak with each other directly.
-#include "tests/embedding/trio.hpp"
+#include "tests/library/embedding/trio.hpp"
 
 #include <memory>
 

@@ -1,5 +1,5 @@
 // Batches at durable and bare peers, beside services of the plain form.
-#include "tests/embedding/durable_hosts.hpp"
+#include "tests/library/embedding/durable_hosts.hpp"
 
 #include <future>
 

@@ -1,5 +1,5 @@
 // What a start does at once, and what can wait.
-#include "tests/embedding/trio.hpp"
+#include "tests/library/embedding/trio.hpp"
 
 #include <atomic>
 #include <memory>

@@ -2,7 +2,7 @@
 /// Durable peers in one process, with real disks and sockets.
 #pragma once
 
-#include "tests/embedding/trio.hpp"
+#include "tests/library/embedding/trio.hpp"
 #include "troupe/durable_peer.hpp"
 
 #include <deque>

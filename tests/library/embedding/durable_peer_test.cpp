@@ -1,9 +1,9 @@
-// troupe/durable_peer.hpp, with real disks and sockets. tests/examples runs it as three processes.
-#include "tests/embedding/durable_hosts.hpp"
+// troupe/durable_peer.hpp, with real disks and sockets. tests/release/examples runs it as three processes.
+#include "tests/library/embedding/durable_hosts.hpp"
 #include "troupe/logging.hpp"
 
 #ifndef TROUPE_WITHOUT_APP // app/ serves HTTP and makes certificates.
-#include "tests/security/certificates.hpp"
+#include "tests/support/certificates.hpp"
 #include "tests/support/http_get.hpp"
 #include "troupe/http.hpp"
 #endif

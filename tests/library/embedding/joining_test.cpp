@@ -1,5 +1,5 @@
 // What a peer does with a ticket, and what it reports while it waits for others.
-#include "tests/embedding/durable_hosts.hpp"
+#include "tests/library/embedding/durable_hosts.hpp"
 #include "troupe/logging.hpp"
 #include "troupe/shards.hpp"
 

@@ -1,5 +1,5 @@
 // What snapshots must not do to a peer or its neighbours: ignore its settings, end other groups, or delay its stop.
-#include "tests/embedding/trio.hpp"
+#include "tests/library/embedding/trio.hpp"
 
 #include <atomic>
 #include <filesystem>

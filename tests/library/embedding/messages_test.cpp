@@ -1,5 +1,5 @@
 // What peers say to each other, as seen by who carries it: in the log, and when it is lost.
-#include "tests/embedding/trio.hpp"
+#include "tests/library/embedding/trio.hpp"
 #include "troupe/logging.hpp"
 
 #include <spdlog/sinks/ringbuffer_sink.h>

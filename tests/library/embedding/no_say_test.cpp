@@ -1,5 +1,5 @@
 // A peer whose store says that it lost something: what is seen of that from outside.
-#include "tests/embedding/trio.hpp"
+#include "tests/library/embedding/trio.hpp"
 
 #include <memory>
 #include <mutex>

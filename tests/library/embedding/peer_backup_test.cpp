@@ -1,5 +1,5 @@
 // A durable peer's backups and restores, and its watchers of the leadership.
-#include "tests/embedding/durable_hosts.hpp"
+#include "tests/library/embedding/durable_hosts.hpp"
 
 #include <filesystem>
 #include <fstream>

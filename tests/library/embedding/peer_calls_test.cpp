@@ -1,5 +1,5 @@
 // What the first program uses: `node_config::of`, `node_system`, and the course's calls as members of `durable_peer`.
-#include "tests/embedding/durable_hosts.hpp"
+#include "tests/library/embedding/durable_hosts.hpp"
 
 #include <caf/io/middleman.hpp>
 

@@ -1,6 +1,6 @@
 // A service's errors end only the service, and a damaged snapshot of it keeps no member out.
 #include "actors/seam/seam.hpp"
-#include "tests/embedding/durable_hosts.hpp"
+#include "tests/library/embedding/durable_hosts.hpp"
 
 #include <filesystem>
 #include <fstream>

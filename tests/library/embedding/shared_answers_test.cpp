@@ -1,5 +1,5 @@
 // A state machine that shares large bytes with its answers.
-#include "tests/embedding/world.hpp"
+#include "tests/library/embedding/world.hpp"
 #include "troupe/node.hpp"
 
 #include <memory>

@@ -1,5 +1,5 @@
 // The embedding program runs out of file descriptors, limits its files' size, or changes its directory.
-#include "tests/embedding/trio.hpp"
+#include "tests/library/embedding/trio.hpp"
 #include "tests/support/resource_limit.hpp"
 #include "troupe/durable_peer.hpp"
 #include "troupe/logging.hpp"

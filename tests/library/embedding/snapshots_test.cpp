@@ -1,6 +1,6 @@
 // Snapshots through both front doors: what a service or a state machine hears of them, and that logs begin behind them.
-#include "tests/embedding/later_store.hpp"
-#include "tests/embedding/trio.hpp"
+#include "tests/library/embedding/later_store.hpp"
+#include "tests/library/embedding/trio.hpp"
 #include "troupe/node.hpp"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
-#include "tests/embedding/world.hpp"
-#include "tests/security/certificates.hpp"
+#include "tests/library/embedding/world.hpp"
+#include "tests/support/certificates.hpp"
 #include "troupe/node.hpp"
 
 using namespace troupe;

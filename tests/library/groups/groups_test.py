@@ -19,7 +19,7 @@ import urllib.request
 from ports import free_port, free_ports_in_a_row
 
 BIN = pathlib.Path(sys.argv.pop(1)).resolve()
-TOP = pathlib.Path(__file__).resolve().parents[2]
+TOP = pathlib.Path(__file__).resolve().parents[3]
 PATIENCE = 180
 
 

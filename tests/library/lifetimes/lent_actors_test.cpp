@@ -1,6 +1,6 @@
 // A program's actor runs on the event loop's thread, and ends the node of that loop from there.
 #include "actors/seam/seam.hpp"
-#include "tests/embedding/trio.hpp"
+#include "tests/library/embedding/trio.hpp"
 #include "tests/support/caf_versions.hpp"
 #include "troupe/durable_peer.hpp"
 

@@ -1,6 +1,6 @@
 // Each owning class is made, called and destroyed on different threads, with each storage duration.
-#include "tests/embedding/world.hpp"
-#include "tests/security/certificates.hpp"
+#include "tests/library/embedding/world.hpp"
+#include "tests/support/certificates.hpp"
 
 #include <spawn.h>
 #include <sys/wait.h>

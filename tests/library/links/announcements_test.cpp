@@ -1,6 +1,6 @@
 // Links carry the address at which each node serves clients.
-#include "tests/links/host.hpp"
-#include "tests/links/raw_end.hpp"
+#include "tests/library/links/host.hpp"
+#include "tests/library/links/raw_end.hpp"
 
 namespace troupe::testing::announcements_test {
 

@@ -1,7 +1,7 @@
 #include "actors/link/identity_checks.hpp"
 #include "actors/link/unconfirmed_calls.hpp"
-#include "tests/links/host.hpp"
-#include "tests/links/raw_end.hpp"
+#include "tests/library/links/host.hpp"
+#include "tests/library/links/raw_end.hpp"
 
 #include <doctest/doctest.h>
 

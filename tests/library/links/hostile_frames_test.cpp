@@ -1,7 +1,7 @@
 // Every bit of a conversation between nodes flipped, and every cut of it: nothing comes of it that was not said.
-#include "tests/links/host.hpp"
-#include "tests/links/process_facts.hpp"
-#include "tests/links/raw_end.hpp"
+#include "tests/library/links/host.hpp"
+#include "tests/library/links/process_facts.hpp"
+#include "tests/library/links/raw_end.hpp"
 
 using namespace troupe;
 using namespace troupe::testing;

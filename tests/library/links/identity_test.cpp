@@ -1,5 +1,5 @@
-#include "tests/links/host.hpp"
-#include "tests/links/raw_end.hpp"
+#include "tests/library/links/host.hpp"
+#include "tests/library/links/raw_end.hpp"
 
 #include <doctest/doctest.h>
 

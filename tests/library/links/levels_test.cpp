@@ -1,6 +1,6 @@
 // Links report the feature levels of other nodes to the peer, and pass on this node's promise.
-#include "tests/links/host.hpp"
-#include "tests/links/raw_end.hpp"
+#include "tests/library/links/host.hpp"
+#include "tests/library/links/raw_end.hpp"
 
 namespace troupe::testing::levels_test {
 

@@ -1,6 +1,6 @@
 // A name lookup needs a thread, and the process may have none to give.
 #include "actors/loop/event_loop.hpp"
-#include "tests/links/host.hpp"
+#include "tests/library/links/host.hpp"
 
 #include <pthread.h>
 

@@ -2,7 +2,7 @@
 //
 //   bin/links_tests --no-skip -tc="rates*"
 #include "actors/placement.hpp"
-#include "tests/links/host.hpp"
+#include "tests/library/links/host.hpp"
 
 #include <algorithm>
 #include <cstdio>

@@ -1,6 +1,6 @@
 // What a node's links tell its peer of other nodes' processes: what the other side has done, and nothing else.
-#include "tests/links/host.hpp"
-#include "tests/links/raw_end.hpp"
+#include "tests/library/links/host.hpp"
+#include "tests/library/links/raw_end.hpp"
 
 #include <memory>
 #include <set>

@@ -1,6 +1,6 @@
-#include "tests/links/host.hpp"
-#include "tests/links/process_facts.hpp"
-#include "tests/links/raw_end.hpp"
+#include "tests/library/links/host.hpp"
+#include "tests/library/links/process_facts.hpp"
+#include "tests/library/links/raw_end.hpp"
 
 #include <memory>
 #include <thread>

@@ -1,6 +1,6 @@
 // The options of a link's socket.
-#include "tests/links/host.hpp"
-#include "tests/links/raw_end.hpp"
+#include "tests/library/links/host.hpp"
+#include "tests/library/links/raw_end.hpp"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>

@@ -1,8 +1,8 @@
 // O3: whom a node met must be durable before it listens to him. A node that cannot note it ends, and has answered
 // nobody.
 #include "actors/running_node.hpp"
-#include "tests/links/host.hpp"
-#include "tests/links/raw_end.hpp"
+#include "tests/library/links/host.hpp"
+#include "tests/library/links/raw_end.hpp"
 #include "troupe/state_machine.hpp"
 
 #include <doctest/doctest.h>

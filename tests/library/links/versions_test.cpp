@@ -1,6 +1,6 @@
 // Releases before 0.7 speak older versions of the link, and are refused with the upgrade step.
-#include "tests/links/host.hpp"
-#include "tests/links/raw_end.hpp"
+#include "tests/library/links/host.hpp"
+#include "tests/library/links/raw_end.hpp"
 
 #include <doctest/doctest.h>
 

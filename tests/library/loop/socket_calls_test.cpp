@@ -1,6 +1,6 @@
 // Batches of receives and sends, with a kernel that allows io_uring and with one that forbids it.
 #include "actors/loop/socket_calls.hpp"
-#include "tests/loop/forbidden_calls.hpp"
+#include "tests/library/loop/forbidden_calls.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 #include "actors/loop/sockets.hpp"
-#include "tests/loop/forbidden_calls.hpp"
+#include "tests/library/loop/forbidden_calls.hpp"
 #include "tests/support/resource_limit.hpp"
 
 #include <doctest/doctest.h>

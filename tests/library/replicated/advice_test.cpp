@@ -1,9 +1,9 @@
 // An embedder's errors name the library's settings and calls, and none of the server's flags, verbs and signals.
 #include "actors/logging.hpp"
 #include "actors/members/remedies.hpp"
-#include "tests/library/jobs.hpp"
-#include "tests/library/log_lines.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/jobs.hpp"
+#include "tests/library/replicated/log_lines.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "troupe/durable_peer.hpp"
 #include "troupe/shards.hpp"
 

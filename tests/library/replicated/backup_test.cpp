@@ -1,6 +1,6 @@
 // Snapshots on demand, backups and restores.
 #include "messages/log_offsets.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "troupe/agenda.hpp"
 #include "troupe/shards.hpp"
 

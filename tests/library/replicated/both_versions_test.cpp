@@ -1,5 +1,5 @@
 // What replicas store is equal on both versions of CAF. Each version compares it with the same constants.
-#include "tests/embedding/trio.hpp"
+#include "tests/library/embedding/trio.hpp"
 #include "tests/support/caf_versions.hpp"
 #include "troupe/replicated.hpp"
 

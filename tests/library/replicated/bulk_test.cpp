@@ -1,5 +1,5 @@
 // Bulk work gets the same outcomes at a follower as at the leader, and keeps no heartbeat from leaving.
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "tests/support/seeds.hpp"
 #include "troupe/replicated.hpp"
 

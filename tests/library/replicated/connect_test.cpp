@@ -1,5 +1,5 @@
 // `troupe::connect` between two actor systems of this process.
-#include "tests/library/two_systems.hpp"
+#include "tests/library/replicated/two_systems.hpp"
 
 #include "actors/connect/host_connection.hpp"
 #include "actors/link/socket.hpp"

@@ -1,7 +1,7 @@
 // Which remote clients a host with TLS admits, and which hosts a client with TLS accepts.
-#include "tests/library/two_systems.hpp"
+#include "tests/library/replicated/two_systems.hpp"
 
-#include "tests/security/certificates.hpp"
+#include "tests/support/certificates.hpp"
 
 namespace troupe::library::connect_test {
 

@@ -1,6 +1,6 @@
 // What a program gets that names no feature level and no clock, and how a cluster of one grows.
 #include "messages/log_offsets.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "troupe/agenda.hpp"
 
 #include <filesystem>

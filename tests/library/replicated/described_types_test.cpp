@@ -1,6 +1,6 @@
 // Each way to describe a type in CAF 1.1's manual: the value comes back as from CAF's serializer, or it is refused.
 // With CAF 0.17, the same forms run through Troupe's inspectors alone.
-#include "tests/library/log_lines.hpp"
+#include "tests/library/replicated/log_lines.hpp"
 #include "tests/support/caf_versions.hpp"
 #include "troupe/replicated.hpp"
 

@@ -1,6 +1,6 @@
 // A program that has dropped the tag of a pending timer ends early, and no other program does.
-#include "tests/library/log_lines.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/log_lines.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "tests/support/seeds.hpp"
 #include "troupe/scripted_cluster.hpp"
 

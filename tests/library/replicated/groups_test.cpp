@@ -1,6 +1,6 @@
 // Several Raft groups in one process: whose each log line is, and what a group costs.
-#include "tests/library/leases.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/leases.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "tests/support/http_get.hpp"
 #include "troupe/detail/local_message.hpp"
 #include "troupe/durable_peer.hpp"

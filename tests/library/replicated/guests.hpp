@@ -2,8 +2,8 @@
 /// Each class that owns a node, behind one interface.
 #pragma once
 
-#include "tests/library/jobs.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/jobs.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "troupe/durable_peer.hpp"
 #include "troupe/shards.hpp"
 

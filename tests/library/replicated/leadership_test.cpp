@@ -1,5 +1,5 @@
 // A program follows and moves the leadership of its nodes.
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/nodes.hpp"
 
 #include <malloc.h>
 

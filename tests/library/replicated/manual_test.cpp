@@ -1,5 +1,5 @@
 // The procedures of docs/develop/versions.md and docs/develop/state-machines.md, on a cluster with a history.
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "troupe/replicated.hpp"
 #include "troupe/shards.hpp"
 

@@ -2,7 +2,7 @@
 /// Real nodes in this process, and an actor system for the test's own actors.
 #pragma once
 
-#include "tests/embedding/trio.hpp"
+#include "tests/library/embedding/trio.hpp"
 #include "troupe/node_port.hpp"
 
 namespace troupe::library {

@@ -1,8 +1,8 @@
 // A state machine that keeps its state on a disk of its own.
 #include "messages/feature_level.hpp"
-#include "tests/library/applier_rig.hpp"
-#include "tests/library/journal.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/applier_rig.hpp"
+#include "tests/library/replicated/journal.hpp"
+#include "tests/library/replicated/nodes.hpp"
 
 namespace troupe::library::on_disk_test {
 

@@ -1,5 +1,5 @@
 // Actors that own nodes, in an actor system with one worker.
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "troupe/durable_peer.hpp"
 #include "troupe/replicated.hpp"
 #include "troupe/shards.hpp"

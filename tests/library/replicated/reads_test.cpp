@@ -1,5 +1,5 @@
 // Which replica answers a read, and what becomes of a query that throws.
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "troupe/shards.hpp"
 
 #include <atomic>

@@ -1,8 +1,8 @@
 // A node that its cluster refuses says why, and leaves its process alone.
 #include "actors/members/remedies.hpp"
-#include "tests/library/guests.hpp"
-#include "tests/library/log_lines.hpp"
-#include "tests/security/certificates.hpp"
+#include "tests/library/replicated/guests.hpp"
+#include "tests/library/replicated/log_lines.hpp"
+#include "tests/support/certificates.hpp"
 #include "tests/support/http_get.hpp"
 #include "troupe/http.hpp"
 

@@ -1,5 +1,5 @@
 // Watchers and receivers of effects that lose their connection, or end.
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "troupe/replicated.hpp"
 
 #include <caf/io/middleman.hpp>

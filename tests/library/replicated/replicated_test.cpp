@@ -1,5 +1,5 @@
 // A plain struct as a replicated typed actor.
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "troupe/replicated.hpp"
 
 namespace troupe::library::replicated_test {

@@ -1,7 +1,7 @@
 // A mistake in one request of a replicated actor harms no other: exceptions, bad bytes, and fields that CAF drops.
 #include "messages/monitor_commands.hpp"
-#include "tests/library/log_lines.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/log_lines.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "tests/support/caf_versions.hpp"
 #include "troupe/replicated.hpp"
 

@@ -1,6 +1,6 @@
 // What was saved comes back, or the start is refused.
 #include "actors/logging.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "tests/support/caf_versions.hpp"
 #include "troupe/durable_peer.hpp"
 #include "troupe/replicated.hpp"

@@ -1,6 +1,6 @@
 // Every number and duration of `node_config` works at its extremes, or is refused.
-#include "tests/embedding/durable_hosts.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/embedding/durable_hosts.hpp"
+#include "tests/library/replicated/nodes.hpp"
 
 #include <array>
 #include <future>

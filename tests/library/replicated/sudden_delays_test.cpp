@@ -1,7 +1,7 @@
 // A sync or a service runs on the leader's event loop, and suddenly takes 3 s. The cluster goes on.
 #include "actors/seam/seam.hpp"
-#include "tests/library/journal.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/journal.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "tests/support/caf_versions.hpp"
 #include "troupe/durable_peer.hpp"
 

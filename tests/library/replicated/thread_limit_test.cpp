@@ -1,5 +1,5 @@
 // A program makes a node while it may start only so many more threads.
-#include "tests/library/guests.hpp"
+#include "tests/library/replicated/guests.hpp"
 #include "troupe/http.hpp"
 
 #include <dlfcn.h>

@@ -2,7 +2,7 @@
 /// A host of a replicated actor, and an actor system for its remote clients.
 #pragma once
 
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "troupe/connect.hpp"
 
 namespace troupe::library::connect_test {

@@ -1,8 +1,8 @@
 // Program versions, layouts, exceptions and monitors.
 #include "actors/shards/group/transfer.hpp"
 #include "messages/monitor_commands.hpp"
-#include "tests/library/jobs.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/jobs.hpp"
+#include "tests/library/replicated/nodes.hpp"
 #include "tests/support/seeds.hpp"
 #include "troupe/shards.hpp"
 

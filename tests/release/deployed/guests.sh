@@ -1,17 +1,17 @@
 # shellcheck shell=bash
 # Emulated machines with systemd and cgroups. They need no KVM, and have no network card.
-source tests/deployed/roots.sh
+source tests/release/deployed/roots.sh
 
 # make_guest SUITE 'INSTALLED PACKAGES' 'DOWNLOADED PACKAGES': makes $systems/guest-SUITE, unless it is current.
 make_guest() {
   local guest=$systems/guest-$1 recipe
-  recipe=$(cat - tests/deployed/inside/bootable.sh <<<"$*")
+  recipe=$(cat - tests/release/deployed/inside/bootable.sh <<<"$*")
   [ "$(cat "$guest/recipe" 2>/dev/null)" != "$recipe" ] || return 0
   echo "soak: making a guest of $1 in $guest"
   rm -rf "$guest"
   mkdir -p "$guest"
   copy_bare_root "$1" "$guest/root"
-  cp tests/deployed/inside/bootable.sh "$guest/root/tmp/"
+  cp tests/release/deployed/inside/bootable.sh "$guest/root/tmp/"
   in_root "$guest/root" bash /tmp/bootable.sh "$2" "$3" &>"$guest/log" || fail "the guest is incomplete: see $guest/log"
   mv "$guest"/root/boot/vmlinuz-* "$guest/kernel"
   mv "$guest/root/boot/initrd" "$guest/"

@@ -1,4 +1,4 @@
-# The examples for actors, built from this tree. tests/installed also builds them as their users do.
+# The examples for actors, built from this tree. tests/release/installed also builds them as their users do.
 set(examples ${PROJECT_SOURCE_DIR}/examples)
 add_executable(kv_test ${examples}/kv_service/lab_3_test.cpp)
 add_executable(shard_test ${examples}/sharded_kv/lab_4_test.cpp)
@@ -54,8 +54,8 @@ find_package(SQLite3 REQUIRED)
 add_executable(sql_node ${examples}/sqlite/main.cpp ${examples}/sqlite/database.cpp ${examples}/sqlite/sql_machine.cpp)
 target_link_libraries(sql_node PRIVATE troupe_actors SQLite3::SQLite3)
 
-add_executable(examples_tests $<TARGET_OBJECTS:troupe_tests_main> examples_test.cpp ../process/power_failure.cpp
-                              ../hosts/network.cpp ${examples}/sqlite/database.cpp ${examples}/sqlite/sql_machine.cpp)
+add_executable(examples_tests $<TARGET_OBJECTS:troupe_tests_main> examples_test.cpp ../../server/process/power_failure.cpp
+                              ../../support/network.cpp ${examples}/sqlite/database.cpp ${examples}/sqlite/sql_machine.cpp)
 target_link_libraries(examples_tests PRIVATE doctest::doctest troupe_messages SQLite3::SQLite3)
 target_compile_definitions(examples_tests PRIVATE TROUPE_EXAMPLES="$<TARGET_FILE_DIR:sql_node>"
                                                   TROUPE_DISK_SHIM="$<TARGET_FILE:disk_shim>")
@@ -69,15 +69,15 @@ doctest_discover_tests(examples_tests PROPERTIES TIMEOUT 900 LABELS examples
 
 set(name "The lock service upgrades host by host, and can be seen into")
 add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env TROUPE_PROGRAM=$<TARGET_FILE:troupe>
-         PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/migration /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
+         PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/server/migration /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/upgrade_test.py)
 set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS examples)
 
 set(name "script/demo raft compares what the peers applied, names failures, and leaves nothing behind")
-add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/packaging
+add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/release/packaging
          /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/raft_demo_test.py $<TARGET_FILE:raft_peer>)
 set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS examples SKIP_REGULAR_EXPRESSION "skipped: this test needs")
 
 set(name "script/demo shards moves shards between real processes, and finds a lost append")
-add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/packaging
+add_test(NAME ${name} COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/release/packaging
          /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/shards_demo_test.py $<TARGET_FILE:sharded_kv>)
 set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS examples SKIP_REGULAR_EXPRESSION "skipped: this test needs")

@@ -2,5 +2,5 @@
 execute_process(COMMAND ${PROGRAM} --list OUTPUT_VARIABLE listed COMMAND_ERROR_IS_FATAL ANY)
 file(READ ${EXPECTED} expected)
 if(NOT listed STREQUAL expected)
-  message(FATAL_ERROR "tests/installed/CMakeLists.txt lists\n${expected}\nbut the program plays\n${listed}")
+  message(FATAL_ERROR "tests/release/installed/CMakeLists.txt lists\n${expected}\nbut the program plays\n${listed}")
 endif()

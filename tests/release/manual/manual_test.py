@@ -12,7 +12,7 @@ from pathlib import Path
 
 from servers import PATIENCE, PROGRAM, PROGRAMS, Case, clean_environment, free_port, wait_for
 
-TOP = Path(__file__).resolve().parents[2]
+TOP = Path(__file__).resolve().parents[3]
 PORT = re.compile(r"\b7[0-35-7]0\d\b")
 
 
@@ -105,7 +105,7 @@ class Commands(Pages):
         self.follow("README.md")
 
     def test_each_page_of_start_that_the_browser_does_not_follow(self) -> None:
-        others = {"first-cluster.md", "first-shards.md"}  # tests/examples runs the commands of the second.
+        others = {"first-cluster.md", "first-shards.md"}  # tests/release/examples runs the commands of the second.
         for name in sorted({page.name for page in TOP.glob("docs/start/*.md")} - others):
             with self.subTest(name):
                 self.follow(f"docs/start/{name}")
@@ -157,7 +157,7 @@ class References(Case):
         self.assertIn(" ".join(blocks("docs/develop/groups.md", "cpp")[1].split()), source)
 
     def test_the_request_of_many_commands_is_compiled(self) -> None:
-        source = (TOP / "tests/scripted/batches_test.cpp").read_text()
+        source = (TOP / "tests/simulated/scripted_cluster/batches_test.cpp").read_text()
         self.assertIn(" ".join(blocks("docs/develop/batches.md", "cpp")[1].split()), " ".join(source.split()))
 
     def test_the_readme_and_the_first_peer_show_the_whole_example(self) -> None:

@@ -152,7 +152,7 @@ class Image(Case):
         self.assertEqual(list(self.volume.iterdir()), [])
 
     def test_a_container_of_0_6_does_not_start_without_its_data(self):
-        run("tar", "-xzf", TOP / "tests/released/8919122e/container.tar.gz", "-C", self.default)
+        run("tar", "-xzf", TOP / "tests/release/released/8919122e/container.tar.gz", "-C", self.default)
         self.assertEqual(self.start(DATA=self.volume).wait(120), 2)
         self.assertIn(f"TROUPE_DATA names {self.volume}, but the default directory {self.default} holds a node",
                       self.log.read_text())

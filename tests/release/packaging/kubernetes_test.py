@@ -52,7 +52,7 @@ class StatefulSet(Case):
                                   {"name": "TROUPE_SEGMENT_SIZE", "value": "1MiB"}]
 
     def execute(self, commands):
-        kubectl = f'kubectl() {{ {sys.executable} -B {TOP}/tests/packaging/pods.py "$@"; }}\n'
+        kubectl = f'kubectl() {{ {sys.executable} -B {TOP}/tests/release/packaging/pods.py "$@"; }}\n'
         variables = {"CLUSTER": str(self.dir), "PATH": f"{Path(PROGRAM).parent}:{os.environ['PATH']}"}
         return subprocess.run(["bash", "-euo", "pipefail", "-c", kubectl + commands], cwd=self.dir / "work",
                               env=variables, stdin=subprocess.DEVNULL).returncode == 0

@@ -14,7 +14,7 @@ import time
 import unittest
 import urllib.request
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
+TOP = pathlib.Path(__file__).resolve().parents[3]
 MANIFEST = (TOP / "packaging/kubernetes/troupe.yaml").read_text()
 LAST_RELEASE = "c001f402"
 PROGRAMS = pathlib.Path(sys.argv.pop(1)).resolve()

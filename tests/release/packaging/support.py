@@ -10,7 +10,7 @@ import time
 import unittest
 from pathlib import Path
 
-TOP = Path(__file__).resolve().parents[2]
+TOP = Path(__file__).resolve().parents[3]
 PROGRAM = str(Path(sys.argv[1]).resolve())
 
 

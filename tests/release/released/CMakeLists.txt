@@ -1,7 +1,7 @@
 # The last release's examples and programs, from git's history. These tests skip in a clone without history.
 set(release 0.9)
 set(commit c001f402)
-set(installed_prefix ${PROJECT_BINARY_DIR}/tests/installed/prefix)
+set(installed_prefix ${PROJECT_BINARY_DIR}/tests/release/installed/prefix)
 set(launcher)
 
 # The caller's `launcher`, if it has one, precedes the command.
@@ -11,7 +11,7 @@ function(troupe_released_test name fixture)
                        LABELS released SKIP_REGULAR_EXPRESSION "skipped: this test needs")
 endfunction()
 
-# Builds an example against today's library, as tests/installed installs it, and runs it.
+# Builds an example against today's library, as tests/release/installed installs it, and runs it.
 function(troupe_released_example name)
   set(examples ${CMAKE_CURRENT_BINARY_DIR}/${commit}/examples)
   set(launcher bash ${CMAKE_CURRENT_SOURCE_DIR}/with_examples.sh ${PROJECT_SOURCE_DIR} ${commit} ${examples})
@@ -22,20 +22,20 @@ function(troupe_released_example name)
            COMMAND ${launcher} ${CMAKE_COMMAND} -DSOURCE=${examples}/${name} -DBUILD=${bin}
                    -DPREFIX=${installed_prefix} -DGENERATOR=${CMAKE_GENERATOR} -DCOMPILER=${CMAKE_CXX_COMPILER}
                    "-DFLAGS=${example_flags}"
-                   -DCCACHE=${CCACHE_PROGRAM} -P ${PROJECT_SOURCE_DIR}/tests/installed/build_example.cmake)
+                   -DCCACHE=${CCACHE_PROGRAM} -P ${PROJECT_SOURCE_DIR}/tests/release/installed/build_example.cmake)
   set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED installed_library FIXTURES_SETUP released_${fixture}
                        TIMEOUT 900 LABELS released COST 900 SKIP_REGULAR_EXPRESSION "skipped: this test needs")
 
   if(name STREQUAL counter)
     troupe_released_test("counter of ${release} counts on after kills" ${fixture}
-                         bash ${PROJECT_SOURCE_DIR}/tests/installed/counter_survives.sh ${bin}/counter)
+                         bash ${PROJECT_SOURCE_DIR}/tests/release/installed/counter_survives.sh ${bin}/counter)
     set_tests_properties("released: counter of ${release} counts on after kills" PROPERTIES RESOURCE_LOCK example_ports)
   elseif(name STREQUAL bank)
     troupe_released_test("bank of ${release} breaks no promise on the stage" ${fixture}
                          ${CMAKE_COMMAND} -E env ${bin}/bank_on_stage --seeds 5)
   elseif(name STREQUAL client)
     troupe_released_test("client of ${release} counts in a demo cluster" ${fixture}
-                         bash ${PROJECT_SOURCE_DIR}/tests/installed/visits_counts.sh ${installed_prefix}/bin/troupe
+                         bash ${PROJECT_SOURCE_DIR}/tests/release/installed/visits_counts.sh ${installed_prefix}/bin/troupe
                          ${bin}/visits)
   elseif(name STREQUAL failover_test)
     troupe_released_test("failover test of ${release} passes" ${fixture} ${CMAKE_COMMAND} -E env ${bin}/failover_test)
@@ -78,6 +78,6 @@ foreach(cluster cluster "sharded cluster with TLS" "full cache")
                        FAIL_REGULAR_EXPRESSION "test cases: +0 ")
 endforeach()
 set(upgrade "a cluster of rooms of ${release} upgrades host by host under load, and goes back")
-troupe_released_test(${upgrade} program_${release} ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/migration
-                     python3 -B ${PROJECT_SOURCE_DIR}/tests/groups/upgrade_test.py ${old}/rooms $<TARGET_FILE:rooms> -v)
+troupe_released_test(${upgrade} program_${release} ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/server/migration
+                     python3 -B ${PROJECT_SOURCE_DIR}/tests/release/released/rooms_upgrade_test.py ${old}/rooms $<TARGET_FILE:rooms> -v)
 set_tests_properties("released: ${upgrade}" PROPERTIES TIMEOUT 900)

@@ -1,4 +1,4 @@
-"""Three hosts of examples/rooms upgrade one by one under load, and go back. tests/released runs this test.
+"""Three hosts of examples/rooms upgrade one by one under load, and go back. tests/release/released runs this test.
 
 usage: upgrade_test.py OLD_ROOMS NEW_ROOMS [TEST...]
 """

@@ -4,7 +4,7 @@
 
 #include "app/server/server.hpp"
 #include "app/store/shard_store.hpp"
-#include "tests/app/fake_node.hpp"
+#include "tests/server/app/fake_node.hpp"
 
 #include <map>
 #include <memory>

@@ -4,7 +4,7 @@
 
 #include "app/store/execute.hpp"
 #include "app/store/transaction.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <string>
 #include <vector>

@@ -2,7 +2,7 @@
 /// A server whose replica also tells it of clients that wait.
 #pragma once
 
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <string>
 #include <string_view>

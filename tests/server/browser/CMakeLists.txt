@@ -1,4 +1,4 @@
-# tests/programs installs the packages from npm.
+# tests/server/programs installs the packages from npm.
 foreach(subject simulator live play tutorial)
   set(name "browser: ${subject}_test.js passes in Chromium")
   add_test(NAME ${name} COMMAND node ${CMAKE_CURRENT_SOURCE_DIR}/${subject}_test.js $<TARGET_FILE:troupe> $<TARGET_FILE:disk_shim>)

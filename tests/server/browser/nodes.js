@@ -90,7 +90,7 @@ class Cluster {
     return startProgram(this.t, 'redis-cli', ['-p', port, '-r', '-1', '-i', '0.05', 'incr', 'count']);
   }
 
-  /// `fault` is a word of tests/process/disk_shim.cpp. Returns a function that ends the fault.
+  /// `fault` is a word of tests/server/process/disk_shim.cpp. Returns a function that ends the fault.
   breakDisk(id, fault, content = '') {
     const file = path.join(this.directory, `disk-${id}.${fault}`);
     fs.writeFileSync(file, content);

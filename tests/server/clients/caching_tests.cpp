@@ -1,5 +1,5 @@
 // Clients that cache on one node hear what others write on another one.
-#include "tests/clients/clients.hpp"
+#include "tests/server/clients/clients.hpp"
 
 #include <map>
 #include <random>

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "app/cli/demo_cluster.hpp"
-#include "tests/process/highest_level.hpp"
+#include "tests/server/process/highest_level.hpp"
 #include "tests/support/free_ports.hpp"
 #include "tests/support/patience.hpp"
 

@@ -1,6 +1,6 @@
 // A node's event loop, as clients meet it: its settings, and a crowd.
 #include "actors/loop/socket_calls.hpp"
-#include "tests/clients/hostile.hpp"
+#include "tests/server/clients/hostile.hpp"
 
 #include <deque>
 

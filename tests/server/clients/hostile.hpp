@@ -2,7 +2,7 @@
 /// What tests of hostile input ask of a living cluster: is everybody else served, is memory flat, does the log say why.
 #pragma once
 
-#include "tests/clients/clients.hpp"
+#include "tests/server/clients/clients.hpp"
 #include "tests/support/leader_probe.hpp"
 #include "tests/support/sanitized.hpp"
 

@@ -1,4 +1,4 @@
-#include "tests/clients/hostile.hpp"
+#include "tests/server/clients/hostile.hpp"
 
 #include <deque>
 

@@ -1,6 +1,6 @@
 // What strangers, and members gone mad, say at the peer port of a living node.
-#include "tests/clients/hostile.hpp"
-#include "tests/links/raw_end.hpp"
+#include "tests/server/clients/hostile.hpp"
+#include "tests/library/links/raw_end.hpp"
 
 #include <algorithm>
 #include <deque>

@@ -1,5 +1,5 @@
 // What Redis clients do to a node that mean it ill, or know no better.
-#include "tests/clients/hostile.hpp"
+#include "tests/server/clients/hostile.hpp"
 
 #include <algorithm>
 #include <deque>

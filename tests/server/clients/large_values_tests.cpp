@@ -1,5 +1,5 @@
 // Values as large as a node takes by default.
-#include "tests/clients/hostile.hpp"
+#include "tests/server/clients/hostile.hpp"
 
 #include <deque>
 

@@ -1,5 +1,5 @@
 // Clients that send many commands before they have the replies.
-#include "tests/clients/hostile.hpp"
+#include "tests/server/clients/hostile.hpp"
 
 #include <random>
 

@@ -1,6 +1,6 @@
 // Publish and subscribe on real nodes: while leaders die, and with clients that ask too much.
 #include "app/protocol/reply.hpp"
-#include "tests/clients/clients.hpp"
+#include "tests/server/clients/clients.hpp"
 
 #include <csignal>
 #include <map>

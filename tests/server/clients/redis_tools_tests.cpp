@@ -1,4 +1,4 @@
-#include "tests/clients/clients.hpp"
+#include "tests/server/clients/clients.hpp"
 
 using namespace troupe;
 using namespace std::string_literals;

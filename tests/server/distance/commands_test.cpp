@@ -1,5 +1,5 @@
 // The round trips of commands without shards.
-#include "tests/distance/distant_cluster.hpp"
+#include "tests/server/distance/distant_cluster.hpp"
 
 #include <doctest/doctest.h>
 

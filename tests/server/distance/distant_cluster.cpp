@@ -1,4 +1,4 @@
-#include "tests/distance/distant_cluster.hpp"
+#include "tests/server/distance/distant_cluster.hpp"
 
 #include "actors/client/resp_reply_reader.hpp"
 #include "app/protocol/slots.hpp"

@@ -1,5 +1,5 @@
 // The round trips of commands with shards. A group that another node leads is two round trips away.
-#include "tests/distance/distant_cluster.hpp"
+#include "tests/server/distance/distant_cluster.hpp"
 
 #include <doctest/doctest.h>
 

@@ -3,7 +3,7 @@
 #include "app/cli/backup/shard_copies.hpp"
 #include "app/commands/rdb/rdb_writer.hpp"
 #include "app/protocol/slots.hpp"
-#include "tests/distance/distant_cluster.hpp"
+#include "tests/server/distance/distant_cluster.hpp"
 
 #include <doctest/doctest.h>
 

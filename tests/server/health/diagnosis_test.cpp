@@ -4,7 +4,7 @@
 #include "app/health/diagnosis.hpp"
 #include "app/health/shard_status.hpp"
 #include "app/health/status.hpp"
-#include "tests/health/virtual_cluster.hpp"
+#include "tests/server/health/virtual_cluster.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>

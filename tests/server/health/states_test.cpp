@@ -1,6 +1,6 @@
 // Every state in which commands are refused or held up, and what status says of it at another node.
 #include "app/cli/server_terms.hpp"
-#include "tests/health/virtual_cluster.hpp"
+#include "tests/server/health/virtual_cluster.hpp"
 
 #include <algorithm>
 #include <fstream>

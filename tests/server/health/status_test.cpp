@@ -1,8 +1,8 @@
 // An operator who has only `troupe status` names the cause of each trouble of a real cluster.
-#include "tests/process/disk_faults.hpp"
-#include "tests/process/freeze.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/wall_clocks.hpp"
+#include "tests/server/process/disk_faults.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/wall_clocks.hpp"
 
 #include <nlohmann/json.hpp>
 

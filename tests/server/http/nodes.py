@@ -14,7 +14,7 @@ import unittest
 
 import redis
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
+TOP = pathlib.Path(__file__).resolve().parents[3]
 PROGRAM = os.path.abspath(os.environ.pop("TROUPE_BIN", os.environ.pop("TROUPE_PROGRAM", "")))
 PATIENCE = 60
 

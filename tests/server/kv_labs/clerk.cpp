@@ -1,4 +1,4 @@
-#include "tests/labs/clerk.hpp"
+#include "tests/server/kv_labs/clerk.hpp"
 
 #include <utility>
 

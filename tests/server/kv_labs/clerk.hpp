@@ -2,7 +2,7 @@
 /// The course's clerk: one operation at a time, repeated until a server replies.
 #pragma once
 
-#include "tests/labs/kv_service.hpp"
+#include "tests/server/kv_labs/kv_service.hpp"
 
 namespace troupe::labs {
 

@@ -1,5 +1,5 @@
 // The course's generic key/value test: three rounds of clients, with the faults that each scenario names.
-#include "tests/labs/clerk.hpp"
+#include "tests/server/kv_labs/clerk.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <doctest/doctest.h>

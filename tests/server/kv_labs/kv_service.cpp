@@ -1,6 +1,6 @@
-#include "tests/labs/kv_service.hpp"
+#include "tests/server/kv_labs/kv_service.hpp"
 
-#include "tests/app/resp_text.hpp"
+#include "tests/server/app/resp_text.hpp"
 #include "troupe/linearizability.hpp"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // The course's key/value tests that have a script of their own.
-#include "tests/labs/clerk.hpp"
+#include "tests/server/kv_labs/clerk.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <doctest/doctest.h>

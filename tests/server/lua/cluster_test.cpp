@@ -1,6 +1,6 @@
 #include "actors/client/resp_client.hpp"
-#include "tests/process/freeze.hpp"
-#include "tests/process/growing_cluster.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/process/growing_cluster.hpp"
 
 #include <future>
 

@@ -1,6 +1,6 @@
 // Where Redis 7.0 and 7.2 differ, the feature level decides. `script/test redis-7.2` compares far more.
 #include "app/admin/info.hpp"
-#include "tests/lua/scripted_gateway.hpp"
+#include "tests/server/lua/scripted_gateway.hpp"
 
 #include <doctest/doctest.h>
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "app/scripts/lua_engine.hpp"
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <chrono>
 #include <cstdint>

@@ -1,6 +1,6 @@
 // What a shard's answer brings for group 0: messages, and scripts that have completed.
 #include "app/scripts/lua/interpreter.hpp"
-#include "tests/lua/scripted_gateway.hpp"
+#include "tests/server/lua/scripted_gateway.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "tests/lua/scripted_gateway.hpp"
+#include "tests/server/lua/scripted_gateway.hpp"
 
 #include <doctest/doctest.h>
 

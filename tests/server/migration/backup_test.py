@@ -11,7 +11,7 @@ import unittest
 from servers import PATIENCE, PROGRAM, Case, Process, wait_for
 from writes import LIBRARY
 
-PACKAGING = pathlib.Path(__file__).resolve().parents[2] / "packaging"
+PACKAGING = pathlib.Path(__file__).resolve().parents[3] / "packaging"
 
 
 class RedisCli(Case):

@@ -8,7 +8,7 @@ import unittest
 
 from servers import NEWEST_LEVEL, PATIENCE, PROGRAM, PROGRAMS, Case, clean_environment, free_port, wait_for
 
-REFERENCE = pathlib.Path(__file__).resolve().parents[2] / "docs/reference/verbs.md"
+REFERENCE = pathlib.Path(__file__).resolve().parents[3] / "docs/reference/verbs.md"
 
 
 def shell(case, line, stdout=subprocess.PIPE, **variables):

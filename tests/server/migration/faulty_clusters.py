@@ -1,4 +1,4 @@
-"""Starts the clusters that tests/released/8919122e/faults.tar.gz holds."""
+"""Starts the clusters that tests/release/released/8919122e/faults.tar.gz holds."""
 import fcntl
 
 from ports import PORT_LOCKS

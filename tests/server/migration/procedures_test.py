@@ -14,7 +14,7 @@ from servers import NEWEST_LEVEL, PATIENCE, PROGRAM, SOURCE, Case, Process, Serv
 from stored_clusters import listing
 from writes import LIBRARY, Writer
 
-MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/operate"
+MANUAL = pathlib.Path(__file__).resolve().parents[3] / "docs/operate"
 
 
 def commands_in(page, heading):

@@ -8,7 +8,7 @@ import unittest
 from procedures_test import commands_in, start_line
 from servers import PROGRAM, Case, Server, free_port, wait_for
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "script"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[3] / "script"))
 from measuring.delays import DelayedLinks  # noqa: E402
 
 SETTINGS = ["--election-timeout", "2s..4s", "--client-deadline", "60s", "--segment-size", "1MiB"]

@@ -1,4 +1,4 @@
-#include "tests/hosts/cluster.hpp"
+#include "tests/server/namespaces/cluster.hpp"
 
 #include <algorithm>
 #include <csignal>

@@ -4,8 +4,8 @@
 
 #include "app/cli/child_process.hpp"
 #include "app/cli/node_status.hpp"
-#include "tests/hosts/network.hpp"
-#include "tests/process/program.hpp"
+#include "tests/support/network.hpp"
+#include "tests/server/process/program.hpp"
 
 #include <doctest/doctest.h>
 

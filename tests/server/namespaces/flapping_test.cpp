@@ -1,4 +1,4 @@
-#include "tests/hosts/writers.hpp"
+#include "tests/server/namespaces/writers.hpp"
 
 #include <cstdlib>
 #include <random>

@@ -1,9 +1,9 @@
 // Strangers on a fourth machine, at a cluster that requires TLS.
 #include "actors/link/frame.hpp"
 #include "actors/link/socket.hpp"
-#include "tests/hosts/cluster.hpp"
-#include "tests/security/certificates.hpp"
-#include "tests/security/checks.hpp"
+#include "tests/server/namespaces/cluster.hpp"
+#include "tests/support/certificates.hpp"
+#include "tests/server/security/checks.hpp"
 #include "tests/support/leader_probe.hpp"
 
 #include <netinet/in.h>

@@ -1,6 +1,6 @@
 #include "actors/link/socket.hpp"
-#include "tests/hosts/cluster.hpp"
-#include "tests/security/certificates.hpp"
+#include "tests/server/namespaces/cluster.hpp"
+#include "tests/support/certificates.hpp"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>

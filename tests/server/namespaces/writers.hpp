@@ -2,7 +2,7 @@
 /// Load whose acknowledged writes are checked: clients that append numbers of their own to lists of their own.
 #pragma once
 
-#include "tests/hosts/cluster.hpp"
+#include "tests/server/namespaces/cluster.hpp"
 
 #include <atomic>
 #include <cstdint>

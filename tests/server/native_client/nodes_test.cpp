@@ -1,7 +1,7 @@
 // `troupe::client` against real nodes.
-#include "tests/process/freeze.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/security/certificates.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/support/certificates.hpp"
 #include "troupe/client.hpp"
 
 #include <atomic>

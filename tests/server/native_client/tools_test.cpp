@@ -1,6 +1,6 @@
 // The subcommands with several addresses in `--at`, and at any node.
-#include "tests/process/freeze.hpp"
-#include "tests/process/growing_cluster.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/process/growing_cluster.hpp"
 
 namespace troupe {
 

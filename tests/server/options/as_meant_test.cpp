@@ -1,5 +1,5 @@
 // Settings as people write them: what env files, Windows and copied text leave on a value, and paths of a shell.
-#include "tests/options/world.hpp"
+#include "tests/server/options/world.hpp"
 
 #include "app/cli/options/as_meant.hpp"
 #include "app/cli/options/help.hpp"

@@ -2,7 +2,7 @@
 #include "app/cli/options/exit_code.hpp"
 #include "app/cli/options/parse.hpp"
 #include "app/cli/options/program_options.hpp"
-#include "tests/options/world.hpp"
+#include "tests/server/options/world.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // Flags that override variables, and flags that are only defaults.
-#include "tests/options/world.hpp"
+#include "tests/server/options/world.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "tests/options/world.hpp"
+#include "tests/server/options/world.hpp"
 
 #include "app/cli/options/help.hpp"
 

@@ -1,6 +1,6 @@
 // What must not start: every setting with every kind of bad value from every source, and everything else that can be
 // wrong before a program has begun. Each refusal names what is wrong and what to do.
-#include "tests/options/world.hpp"
+#include "tests/server/options/world.hpp"
 
 #include "app/cli/options/nearest.hpp"
 #include "app/cli/options/shown.hpp"

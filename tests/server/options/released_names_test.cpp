@@ -1,5 +1,5 @@
 // The flags of the last release keep working.
-#include "tests/options/world.hpp"
+#include "tests/server/options/world.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // What the program prints as a remedy or a next step is true, and following it loses nothing.
 #include "actors/support/shell_word.hpp"
-#include "tests/process/growing_cluster.hpp"
+#include "tests/server/process/growing_cluster.hpp"
 
 #include <sys/wait.h>
 

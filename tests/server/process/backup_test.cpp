@@ -1,5 +1,5 @@
 // `troupe backup` and `troupe restore` against real nodes, as their users start them.
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 #include <sys/stat.h>
 

@@ -1,9 +1,9 @@
 // P6: after a sync that failed nobody can say what the disk holds. The node ends; it does not try again and says
 // nothing. A write that finds no room is no failure: it is held, and written when there is some.
-#include "tests/process/chance.hpp"
-#include "tests/process/disk_faults.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/token_load.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/disk_faults.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/token_load.hpp"
 
 #include <csignal>
 

@@ -1,6 +1,6 @@
 // `troupe bench` against real nodes, as its users start it.
-#include "tests/process/freeze.hpp"
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -1,7 +1,7 @@
 // Real nodes whose wall clocks jump (libfaketime), and whose process stands still.
-#include "tests/process/freeze.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/wall_clocks.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/wall_clocks.hpp"
 
 #include <future>
 #include <thread>

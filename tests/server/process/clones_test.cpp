@@ -1,6 +1,6 @@
 // A drill boots clones of two nodes beside the real cluster, and changes their members as the manual says.
-#include "tests/process/freeze.hpp"
-#include "tests/process/growing_cluster.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/process/growing_cluster.hpp"
 
 #include <thread>
 

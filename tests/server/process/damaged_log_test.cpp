@@ -1,8 +1,8 @@
 // A bit of what was synced goes bad while a node is down: it starts all the same, keeps what is good, has no say until
 // a leader has repaired it, and then counts like any other.
-#include "tests/process/chance.hpp"
-#include "tests/process/freeze.hpp"
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -2,7 +2,7 @@
 /// Disks that stall or fail on demand: the other end of disk_shim.cpp.
 #pragma once
 
-#include "tests/process/program.hpp"
+#include "tests/server/process/program.hpp"
 
 namespace troupe {
 

@@ -14,7 +14,7 @@
 // Like a FUSE mount, it ignores RWF_DSYNC.
 // disk_faults.hpp and power_failure.hpp are the other end.
 
-#include "tests/process/undo_journal.hpp"
+#include "tests/server/process/undo_journal.hpp"
 
 #include <dlfcn.h>
 #include <sys/uio.h>

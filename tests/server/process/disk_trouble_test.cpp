@@ -1,8 +1,8 @@
 // A node names the true cause of a disk's trouble, and a remedy that its cluster can take.
 #include "app/cli/real_time.hpp"
-#include "tests/process/program.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/small_disks.hpp"
+#include "tests/server/process/program.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/small_disks.hpp"
 #include "tests/support/free_ports.hpp"
 #include "tests/support/http_get.hpp"
 

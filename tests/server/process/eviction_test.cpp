@@ -1,5 +1,5 @@
 // Real nodes as a cache.
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 namespace troupe::eviction_test {
 

@@ -1,7 +1,7 @@
 // Clients of a surviving node do not notice that leaders are killed or frozen.
-#include "tests/process/chance.hpp"
-#include "tests/process/freeze.hpp"
-#include "tests/process/growing_cluster.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/process/growing_cluster.hpp"
 
 #include <atomic>
 #include <future>

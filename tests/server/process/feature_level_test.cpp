@@ -1,5 +1,5 @@
 // The feature level of real nodes: a new cluster's, and `troupe upgrade finish`.
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 namespace troupe {
 

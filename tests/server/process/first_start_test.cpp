@@ -1,6 +1,6 @@
 // A cluster is founded once, by all its members together: what their clients see of it.
-#include "tests/process/program.hpp"
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/program.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;

@@ -2,7 +2,7 @@
 /// A process that stands still.
 #pragma once
 
-#include "tests/process/program.hpp"
+#include "tests/server/process/program.hpp"
 
 #include <algorithm>
 #include <csignal>

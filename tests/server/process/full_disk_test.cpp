@@ -1,11 +1,11 @@
 // Disks without room: a state, and no failure. Whoever has room goes on, nobody ends, and with the room the service
 // comes back by itself.
 #include "app/cli/real_time.hpp"
-#include "tests/process/chance.hpp"
-#include "tests/process/program.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/small_disks.hpp"
-#include "tests/process/token_load.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/program.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/small_disks.hpp"
+#include "tests/server/process/token_load.hpp"
 
 #include <algorithm>
 
@@ -17,7 +17,7 @@ namespace {
 constexpr duration quick_timeout_max = 500ms; // As quick_elections has it.
 
 // From the moment there is room again. The fastest round tells what the nodes do, the others what else the machine has
-// to do. tests/loop/background_work_test.cpp checks in virtual time how soon a node notices the room.
+// to do. tests/library/loop/background_work_test.cpp checks in virtual time how soon a node notices the room.
 constexpr duration promised = 2s;
 constexpr duration tolerated = 20s;
 

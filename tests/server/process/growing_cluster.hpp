@@ -2,7 +2,7 @@
 /// Real processes that join a cluster with tickets, as an operator starts them.
 #pragma once
 
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/real_cluster.hpp"
 #include "tests/support/free_ports.hpp"
 
 namespace troupe {

@@ -1,7 +1,7 @@
 // kill -9 under load: what was acknowledged is there, once, whoever was killed.
-#include "tests/process/chance.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/token_load.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/token_load.hpp"
 
 #include <csignal>
 

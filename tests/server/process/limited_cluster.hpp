@@ -2,7 +2,7 @@
 /// Three real nodes under a resource limit.
 #pragma once
 
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/real_cluster.hpp"
 #include "tests/support/sanitized.hpp"
 
 #include <sys/resource.h>

@@ -1,4 +1,4 @@
-#include "tests/process/program.hpp"
+#include "tests/server/process/program.hpp"
 #include "tests/support/free_ports.hpp"
 
 #include <nlohmann/json.hpp>

@@ -1,5 +1,5 @@
 // The reference in docs/reference/fields.md names exactly the fields and log events that exist.
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 #include <nlohmann/json.hpp>
 

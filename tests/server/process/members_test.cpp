@@ -1,7 +1,7 @@
 // Clusters of real processes whose members change.
-#include "tests/process/freeze.hpp"
-#include "tests/process/growing_cluster.hpp"
-#include "tests/process/steady_client.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/process/growing_cluster.hpp"
+#include "tests/server/process/steady_client.hpp"
 
 #include <future>
 

@@ -1,5 +1,5 @@
 // Real nodes under a resource limit, and commands with large effects.
-#include "tests/process/limited_cluster.hpp"
+#include "tests/server/process/limited_cluster.hpp"
 #include "troupe/dice.hpp"
 
 #include <sys/resource.h>

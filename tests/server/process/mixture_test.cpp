@@ -1,10 +1,10 @@
 // Everything at once: nodes are killed, stopped, ended and robbed of power or disk in any mixture, then healed.
-#include "tests/process/chance.hpp"
-#include "tests/process/disk_faults.hpp"
-#include "tests/process/power_failure.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/register_clients.hpp"
-#include "tests/process/token_load.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/disk_faults.hpp"
+#include "tests/server/process/power_failure.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/register_clients.hpp"
+#include "tests/server/process/token_load.hpp"
 
 #include <csignal>
 #include <map>

@@ -1,7 +1,7 @@
 // What a name in an address stands for, where the hosts file gives it several addresses.
 #include "actors/link/loopback_name.hpp"
-#include "tests/process/growing_cluster.hpp"
-#include "tests/process/small_disks.hpp"
+#include "tests/server/process/growing_cluster.hpp"
+#include "tests/server/process/small_disks.hpp"
 
 #include <netinet/in.h>
 #include <sys/mount.h>

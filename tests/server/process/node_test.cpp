@@ -1,4 +1,4 @@
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 #include <nlohmann/json.hpp>
 

@@ -1,4 +1,4 @@
-#include "tests/process/overload.hpp"
+#include "tests/server/process/overload.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
-#include "tests/process/freeze.hpp"
-#include "tests/process/overload.hpp"
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/process/overload.hpp"
+#include "tests/server/process/real_cluster.hpp"
 #include "tests/support/sanitized.hpp"
 
 #include <csignal>

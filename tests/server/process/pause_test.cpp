@@ -1,11 +1,11 @@
 // SIGSTOP of the leader: it wakes up in a world that went on without it, and must not tell what it remembers.
 #include "app/cli/real_time.hpp"
 #include "actors/client/resp_reply_reader.hpp"
-#include "tests/clients/clients.hpp"
-#include "tests/process/chance.hpp"
-#include "tests/process/program.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/register_clients.hpp"
+#include "tests/server/clients/clients.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/program.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/register_clients.hpp"
 
 #include <csignal>
 

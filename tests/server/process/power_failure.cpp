@@ -1,6 +1,6 @@
-#include "tests/process/power_failure.hpp"
+#include "tests/server/process/power_failure.hpp"
 
-#include "tests/process/undo_journal.hpp"
+#include "tests/server/process/undo_journal.hpp"
 
 #include <algorithm>
 #include <cstring>

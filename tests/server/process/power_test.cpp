@@ -1,9 +1,9 @@
 // Power failures, as far as a process can show them: after kill -9, what the node had not synced is taken from it too.
-#include "tests/process/chance.hpp"
-#include "tests/process/disk_faults.hpp"
-#include "tests/process/power_failure.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/token_load.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/disk_faults.hpp"
+#include "tests/server/process/power_failure.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/token_load.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;

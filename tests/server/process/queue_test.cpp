@@ -1,7 +1,7 @@
 // Workers that wait for jobs while leaders change: every job reaches one worker.
-#include "tests/process/chance.hpp"
-#include "tests/process/freeze.hpp"
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 #include <atomic>
 #include <csignal>

@@ -2,8 +2,8 @@
 /// A cluster of real processes in a directory of its own.
 #pragma once
 
-#include "tests/process/highest_level.hpp"
-#include "tests/process/program.hpp"
+#include "tests/server/process/highest_level.hpp"
+#include "tests/server/process/program.hpp"
 #include "tests/support/free_ports.hpp"
 
 #include <csignal>

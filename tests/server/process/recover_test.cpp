@@ -1,6 +1,6 @@
 // `troupe recover --dry-run`: what an operator learns of the disks that are left, from directories that nodes wrote.
-#include "tests/process/program.hpp"
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/program.hpp"
+#include "tests/server/process/real_cluster.hpp"
 #include "tests/support/free_ports.hpp"
 
 #include <nlohmann/json.hpp>

@@ -1,7 +1,7 @@
 // Nodes that refuse their clients: one that is removed, and one of several in --at.
 #include "actors/link/socket.hpp"
-#include "tests/process/disk_faults.hpp"
-#include "tests/process/growing_cluster.hpp"
+#include "tests/server/process/disk_faults.hpp"
+#include "tests/server/process/growing_cluster.hpp"
 
 #include <poll.h>
 #include <unistd.h>

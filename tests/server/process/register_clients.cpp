@@ -1,4 +1,4 @@
-#include "tests/process/register_clients.hpp"
+#include "tests/server/process/register_clients.hpp"
 
 #include "app/cli/real_time.hpp"
 

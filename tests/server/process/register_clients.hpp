@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/client/resp_client.hpp"
-#include "tests/process/register_history.hpp"
+#include "tests/server/process/register_history.hpp"
 
 #include <cstdint>
 #include <memory>

@@ -1,4 +1,4 @@
-#include "tests/process/register_history.hpp"
+#include "tests/server/process/register_history.hpp"
 
 #include <algorithm>
 #include <map>

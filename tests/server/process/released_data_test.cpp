@@ -1,5 +1,5 @@
-// What a released version stored opens whole. The directories lie in tests/released, packed.
-#include "tests/process/growing_cluster.hpp"
+// What a released version stored opens whole. The directories lie in tests/release/released, packed.
+#include "tests/server/process/growing_cluster.hpp"
 #include "troupe/entry.hpp"
 
 #include <fmt/format.h>

@@ -1,6 +1,6 @@
-// What releases since 0.2 stored opens whole, and the names of the last release remain. See tests/released.
+// What releases since 0.2 stored opens whole, and the names of the last release remain. See tests/release/released.
 #include "app/health/version.hpp"
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 #include <nlohmann/json.hpp>
 

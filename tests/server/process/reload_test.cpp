@@ -1,6 +1,6 @@
 // SIGHUP, as log rotation sends it to every node.
-#include "tests/process/program.hpp"
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/program.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 using namespace troupe;
 using namespace std::chrono_literals;

@@ -1,4 +1,4 @@
-#include "tests/process/program.hpp"
+#include "tests/server/process/program.hpp"
 
 #include "actors/client/resp_client.hpp"
 #include "app/cli/backup/patient_client.hpp"

@@ -1,11 +1,11 @@
 // Clusters of the last release upgrade to today's program, and go back.
-// tests/released builds the old program and runs these tests with --no-skip, so the label `process` leaves them out.
+// tests/release/released builds the old program and runs these tests with --no-skip, so the label `process` leaves them out.
 #include "app/health/version.hpp"
 #include "app/protocol/slots.hpp"
-#include "tests/process/chance.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/token_load.hpp"
-#include "tests/security/certificates.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/token_load.hpp"
+#include "tests/support/certificates.hpp"
 
 #include <cstdio>
 

@@ -1,4 +1,4 @@
-#include "tests/process/small_disks.hpp"
+#include "tests/server/process/small_disks.hpp"
 
 #include <fcntl.h>
 #include <sched.h>

@@ -2,7 +2,7 @@
 /// A disk of a few MiB for each node of a cluster, that can be filled to its last block and emptied again.
 #pragma once
 
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 #include <optional>
 #include <string>

@@ -1,7 +1,7 @@
 // kill -9 while snapshots are written, the log is let go behind them, and one is sent to a follower that needs it.
-#include "tests/process/chance.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/token_load.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/token_load.hpp"
 
 #include <nlohmann/json.hpp>
 

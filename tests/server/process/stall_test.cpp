@@ -1,10 +1,10 @@
 // Disks that do not answer. A stalled disk is worse than a dead node: it keeps its connections and its memory.
 #include "app/cli/real_time.hpp"
-#include "tests/process/chance.hpp"
-#include "tests/process/disk_faults.hpp"
-#include "tests/process/program.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/token_load.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/disk_faults.hpp"
+#include "tests/server/process/program.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/token_load.hpp"
 
 #include <algorithm>
 #include <csignal>

@@ -1,7 +1,7 @@
 // SIGTERM under load: a clean end, soon, that costs nothing acknowledged.
-#include "tests/process/chance.hpp"
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/token_load.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/token_load.hpp"
 
 #include <csignal>
 

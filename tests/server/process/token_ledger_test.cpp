@@ -1,4 +1,4 @@
-#include "tests/process/token_ledger.hpp"
+#include "tests/server/process/token_ledger.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "tests/process/token_load.hpp"
+#include "tests/server/process/token_load.hpp"
 
 #include "app/cli/real_time.hpp"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/client/resp_client.hpp"
-#include "tests/process/token_ledger.hpp"
+#include "tests/server/process/token_ledger.hpp"
 
 #include <atomic>
 #include <cstdint>

@@ -1,6 +1,6 @@
 // Leadership that changes hands on purpose, with clients at work.
-#include "tests/process/real_cluster.hpp"
-#include "tests/process/steady_client.hpp"
+#include "tests/server/process/real_cluster.hpp"
+#include "tests/server/process/steady_client.hpp"
 
 #include <csignal>
 

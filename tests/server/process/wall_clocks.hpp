@@ -2,7 +2,7 @@
 /// Wall clocks that jump, through libfaketime.
 #pragma once
 
-#include "tests/process/program.hpp"
+#include "tests/server/process/program.hpp"
 
 namespace troupe {
 

@@ -1,7 +1,7 @@
 // Clients of Redis Cluster, with their default settings, at `--cluster-client`.
 #include "app/protocol/slots.hpp"
-#include "tests/process/growing_cluster.hpp"
-#include "tests/programs/running_program.hpp"
+#include "tests/server/process/growing_cluster.hpp"
+#include "tests/server/programs/running_program.hpp"
 #include "tests/support/sample.hpp"
 
 #include <nlohmann/json.hpp>

@@ -1,6 +1,6 @@
 // Programs written for Redis do their job on three nodes, and go on when the leader is killed. README.md tells more.
 
-#include "tests/programs/running_program.hpp"
+#include "tests/server/programs/running_program.hpp"
 
 using namespace troupe;
 

@@ -2,7 +2,7 @@
 /// Starts the programs of this folder, and checks how they end.
 #pragma once
 
-#include "tests/process/real_cluster.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 namespace troupe {
 
@@ -25,7 +25,7 @@ inline bool has_npm_packages() {
 
 #define NEEDS_NPM_PACKAGES()                                                                                           \
   if (!has_npm_packages()) {                                                                                           \
-    std::puts("skipped: this test needs packages from npm; tests/programs/install_packages.sh says what is wrong");    \
+    std::puts("skipped: this test needs packages from npm; tests/server/programs/install_packages.sh says what is wrong");    \
     return;                                                                                                            \
   }
 

@@ -1,9 +1,9 @@
 // Programs that need scripts or publish/subscribe work at a learner, while the leader is killed again and again.
 // They see no error. `script/soak programs` kills it more often.
 
-#include "tests/process/chance.hpp"
-#include "tests/process/growing_cluster.hpp"
-#include "tests/programs/running_program.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/growing_cluster.hpp"
+#include "tests/server/programs/running_program.hpp"
 
 namespace troupe::scripts_tests {
 

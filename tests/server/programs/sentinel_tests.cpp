@@ -1,7 +1,7 @@
 // Clients in Sentinel mode find the leader, and find the next one when it is killed or frozen.
 
-#include "tests/process/freeze.hpp"
-#include "tests/programs/running_program.hpp"
+#include "tests/server/process/freeze.hpp"
+#include "tests/server/programs/running_program.hpp"
 
 #include <fstream>
 

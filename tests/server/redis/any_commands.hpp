@@ -3,7 +3,7 @@
 #pragma once
 
 #include "app/commands/table.hpp"
-#include "tests/redis/forms.hpp"
+#include "tests/server/redis/forms.hpp"
 
 #include <algorithm>
 #include <string>

@@ -1,9 +1,9 @@
 // Backups, from here to redis-server and back.
 #include "app/store/open_backups.hpp"
-#include "tests/redis/oracle.hpp"
-#include "tests/redis/rdb_files.hpp"
-#include "tests/redis/replies.hpp"
-#include "tests/redis/state_machine.hpp"
+#include "tests/server/redis/oracle.hpp"
+#include "tests/server/redis/rdb_files.hpp"
+#include "tests/server/redis/replies.hpp"
+#include "tests/server/redis/state_machine.hpp"
 
 #include <doctest/doctest.h>
 

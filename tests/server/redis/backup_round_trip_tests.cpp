@@ -1,6 +1,6 @@
 // Whatever a store holds goes through a backup and a restore, however little a node accepts in one command.
 #include "app/kv/stream.hpp"
-#include "tests/redis/rdb_files.hpp"
+#include "tests/server/redis/rdb_files.hpp"
 
 #include <random>
 

@@ -7,9 +7,9 @@
 #include "app/scripts/lua_engine.hpp"
 #include "app/store/memory_entry.hpp"
 #include "app/store/transaction_limits.hpp"
-#include "tests/app/two_replicas.hpp"
-#include "tests/redis/any_commands.hpp"
-#include "tests/redis/heap_peak.hpp"
+#include "tests/server/app/two_replicas.hpp"
+#include "tests/server/redis/any_commands.hpp"
+#include "tests/server/redis/heap_peak.hpp"
 
 #include <algorithm>
 #include <array>

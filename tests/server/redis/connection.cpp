@@ -1,6 +1,6 @@
-#include "tests/redis/connection.hpp"
+#include "tests/server/redis/connection.hpp"
 
-#include "tests/redis/replies.hpp"
+#include "tests/server/redis/replies.hpp"
 
 #include <sys/socket.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
-#include "tests/redis/contest.hpp"
+#include "tests/server/redis/contest.hpp"
 
-#include "tests/redis/replies.hpp"
-#include "tests/redis/rules.hpp"
+#include "tests/server/redis/replies.hpp"
+#include "tests/server/redis/rules.hpp"
 
 #include <algorithm>
 #include <cstdlib>

@@ -2,8 +2,8 @@
 /// Sequences of commands played to redis-server and to Troupe, until a reply differs.
 #pragma once
 
-#include "tests/redis/oracle.hpp"
-#include "tests/redis/state_machine.hpp"
+#include "tests/server/redis/oracle.hpp"
+#include "tests/server/redis/state_machine.hpp"
 
 #include <cstddef>
 #include <optional>

@@ -1,7 +1,7 @@
 // Every command of the store's table, on two replicas with different histories: see checked_replicas.hpp.
 // `--seed N` plays one seed again; TROUPE_MINUTES=N plays new ones for so long.
 #include "app/commands/rdb/dump_values.hpp"
-#include "tests/redis/checked_replicas.hpp"
+#include "tests/server/redis/checked_replicas.hpp"
 #include "tests/support/sanitized.hpp"
 
 #include <chrono>
@@ -41,7 +41,7 @@ public:
         if (auto next = draw(); by_row_.at(store_row_of(next)->name).size() < 20)
           by_row_.at(store_row_of(next)->name).push_back(std::move(next));
     for (const auto& each : by_row_)
-      REQUIRE_MESSAGE(!lacks_form(each), each.first, " has no form; add one to tests/redis/replicas.forms");
+      REQUIRE_MESSAGE(!lacks_form(each), each.first, " has no form; add one to tests/server/redis/replicas.forms");
   }
 
   [[nodiscard]] dice& random() { return any_.random; }

@@ -1,9 +1,9 @@
 // Each command of the .txt files publishes the keyspace events that it publishes in redis-server, in the same order.
 #include "app/kv/command.hpp"
 #include "app/protocol/words.hpp"
-#include "tests/redis/oracle.hpp"
-#include "tests/redis/rules.hpp"
-#include "tests/redis/state_machine.hpp"
+#include "tests/server/redis/oracle.hpp"
+#include "tests/server/redis/rules.hpp"
+#include "tests/server/redis/state_machine.hpp"
 
 #include <doctest/doctest.h>
 

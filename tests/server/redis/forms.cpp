@@ -1,4 +1,4 @@
-#include "tests/redis/forms.hpp"
+#include "tests/server/redis/forms.hpp"
 
 #include <algorithm>
 #include <cctype>

@@ -9,7 +9,7 @@
 /// told.
 #pragma once
 
-#include "tests/redis/values.hpp"
+#include "tests/server/redis/values.hpp"
 
 #include <filesystem>
 #include <string>

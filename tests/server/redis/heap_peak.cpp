@@ -1,4 +1,4 @@
-#include "tests/redis/heap_peak.hpp"
+#include "tests/server/redis/heap_peak.hpp"
 
 #include <malloc.h>
 

@@ -1,5 +1,5 @@
 // Files that redis-server and its tools write, and files that it loads. An import takes them, or names the cause.
-#include "tests/redis/rdb_files.hpp"
+#include "tests/server/redis/rdb_files.hpp"
 
 #include <cstdlib>
 #include <filesystem>

@@ -3,8 +3,8 @@
 #include "app/store/memory_entry.hpp"
 #include "app/store/store.hpp"
 #include "app/store/transaction.hpp"
-#include "tests/process/limited_cluster.hpp"
-#include "tests/redis/any_commands.hpp"
+#include "tests/server/process/limited_cluster.hpp"
+#include "tests/server/redis/any_commands.hpp"
 
 #include <future>
 #include <set>

@@ -1,4 +1,4 @@
-#include "tests/redis/oracle.hpp"
+#include "tests/server/redis/oracle.hpp"
 
 #include <sys/prctl.h>
 #include <sys/socket.h>

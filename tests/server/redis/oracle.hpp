@@ -2,8 +2,8 @@
 /// A redis-server of the test's own, which knows what each reply should be.
 #pragma once
 
-#include "tests/redis/connection.hpp"
-#include "tests/redis/replies.hpp"
+#include "tests/server/redis/connection.hpp"
+#include "tests/server/redis/replies.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>

@@ -2,10 +2,10 @@
 // random.forms.
 // `--seed N` plays one sequence again; TROUPE_MINUTES=N plays new ones for so long.
 #include "app/protocol/numbers.hpp"
-#include "tests/redis/contest.hpp"
-#include "tests/redis/forms.hpp"
-#include "tests/redis/replies.hpp"
-#include "tests/redis/rules.hpp"
+#include "tests/server/redis/contest.hpp"
+#include "tests/server/redis/forms.hpp"
+#include "tests/server/redis/replies.hpp"
+#include "tests/server/redis/rules.hpp"
 
 #include <doctest/doctest.h>
 

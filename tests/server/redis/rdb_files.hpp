@@ -4,8 +4,8 @@
 
 #include "app/cli/backup/key_commands.hpp"
 #include "app/commands/rdb/rdb_writer.hpp"
-#include "tests/redis/oracle.hpp"
-#include "tests/redis/state_machine.hpp"
+#include "tests/server/redis/oracle.hpp"
+#include "tests/server/redis/state_machine.hpp"
 
 #include <doctest/doctest.h>
 

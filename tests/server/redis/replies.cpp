@@ -1,4 +1,4 @@
-#include "tests/redis/replies.hpp"
+#include "tests/server/redis/replies.hpp"
 
 #include <algorithm>
 #include <cstdio>

@@ -2,10 +2,10 @@
 // files beside this one, one per line, quoted as in redis-cli; `#` begins a comment, and `~` a line whose reply has no
 // order.
 #include "app/commands/call.hpp"
-#include "tests/redis/oracle.hpp"
-#include "tests/redis/replies.hpp"
-#include "tests/redis/rules.hpp"
-#include "tests/redis/state_machine.hpp"
+#include "tests/server/redis/oracle.hpp"
+#include "tests/server/redis/replies.hpp"
+#include "tests/server/redis/rules.hpp"
+#include "tests/server/redis/state_machine.hpp"
 
 #include <doctest/doctest.h>
 

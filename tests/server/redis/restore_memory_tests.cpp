@@ -1,5 +1,5 @@
 // `restore` expects the live bytes that its keys have in a store.
-#include "tests/redis/rdb_files.hpp"
+#include "tests/server/redis/rdb_files.hpp"
 
 #include <random>
 

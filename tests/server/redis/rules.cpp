@@ -1,6 +1,6 @@
-#include "tests/redis/rules.hpp"
+#include "tests/server/redis/rules.hpp"
 
-#include "tests/redis/replies.hpp"
+#include "tests/server/redis/replies.hpp"
 
 #include <algorithm>
 #include <cctype>

@@ -3,7 +3,7 @@
 /// draws by chance, or tells a time, less is asked for; so it is for all in docs/reference/redis-differences.md.
 #pragma once
 
-#include "tests/redis/oracle.hpp"
+#include "tests/server/redis/oracle.hpp"
 
 #include <string>
 #include <vector>

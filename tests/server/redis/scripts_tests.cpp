@@ -1,10 +1,10 @@
 // Scripts and functions reply as redis-server's do, byte for byte, at the leader and at a follower. The commands stand
 // in scripts/*.lines, quoted as in redis-cli. A line that begins with `> ` is a script for EVAL, with `\N` for a line
 // end. The argument DUMP stands for what FUNCTION DUMP gives at the other server.
-#include "tests/clients/clients.hpp"
-#include "tests/redis/oracle.hpp"
-#include "tests/redis/replies.hpp"
-#include "tests/redis/rules.hpp"
+#include "tests/server/clients/clients.hpp"
+#include "tests/server/redis/oracle.hpp"
+#include "tests/server/redis/replies.hpp"
+#include "tests/server/redis/rules.hpp"
 
 #include <fstream>
 

@@ -1,8 +1,8 @@
 // What a node answers alone is what redis-server answers, byte for byte, in RESP2 and RESP3.
-#include "tests/app/fake_gateway.hpp"
-#include "tests/redis/oracle.hpp"
-#include "tests/redis/replies.hpp"
-#include "tests/redis/rules.hpp"
+#include "tests/server/app/fake_gateway.hpp"
+#include "tests/server/redis/oracle.hpp"
+#include "tests/server/redis/replies.hpp"
+#include "tests/server/redis/rules.hpp"
 
 #include <doctest/doctest.h>
 

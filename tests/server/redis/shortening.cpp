@@ -1,5 +1,5 @@
-#include "tests/redis/contest.hpp"
-#include "tests/redis/rules.hpp"
+#include "tests/server/redis/contest.hpp"
+#include "tests/server/redis/rules.hpp"
 
 #include <algorithm>
 #include <cstdio>

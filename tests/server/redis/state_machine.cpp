@@ -1,4 +1,4 @@
-#include "tests/redis/state_machine.hpp"
+#include "tests/server/redis/state_machine.hpp"
 
 #include "app/store/execute.hpp"
 #include "app/store/transaction.hpp"

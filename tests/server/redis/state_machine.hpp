@@ -3,8 +3,8 @@
 #pragma once
 
 #include "app/kv/databases.hpp"
-#include "tests/redis/contestant.hpp"
-#include "tests/redis/oracle.hpp"
+#include "tests/server/redis/contestant.hpp"
+#include "tests/server/redis/oracle.hpp"
 
 #include <cstdint>
 #include <string>

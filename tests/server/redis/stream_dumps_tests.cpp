@@ -1,9 +1,9 @@
 // Streams with random histories, from redis-server to here and back: each restores what the other dumps, and both say
 // the same of it then, and after what else is done with it.
-#include "tests/redis/oracle.hpp"
-#include "tests/redis/replies.hpp"
-#include "tests/redis/rules.hpp"
-#include "tests/redis/state_machine.hpp"
+#include "tests/server/redis/oracle.hpp"
+#include "tests/server/redis/replies.hpp"
+#include "tests/server/redis/rules.hpp"
+#include "tests/server/redis/state_machine.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
-#include "tests/clients/clients.hpp"
-#include "tests/redis/connection.hpp"
-#include "tests/redis/contestant.hpp"
-#include "tests/redis/replies.hpp"
-#include "tests/redis/rules.hpp"
+#include "tests/server/clients/clients.hpp"
+#include "tests/server/redis/connection.hpp"
+#include "tests/server/redis/contestant.hpp"
+#include "tests/server/redis/replies.hpp"
+#include "tests/server/redis/rules.hpp"
 
 #include <deque>
 

@@ -1,7 +1,7 @@
 // Values of all sizes, from redis-server to here, compressed, and back. Streams are in stream_dumps_tests.cpp.
-#include "tests/redis/oracle.hpp"
-#include "tests/redis/replies.hpp"
-#include "tests/redis/state_machine.hpp"
+#include "tests/server/redis/oracle.hpp"
+#include "tests/server/redis/replies.hpp"
+#include "tests/server/redis/state_machine.hpp"
 
 #include <doctest/doctest.h>
 

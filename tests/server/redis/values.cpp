@@ -1,6 +1,6 @@
-#include "tests/redis/values.hpp"
+#include "tests/server/redis/values.hpp"
 
-#include "tests/redis/replies.hpp"
+#include "tests/server/redis/replies.hpp"
 
 #include <array>
 #include <map>

@@ -2,8 +2,8 @@
 // same step. The talks stand in the .talk files beside this one: each line is what a client says, named by a letter; or
 // it `closes`, is `unblocked` by somebody else (with an `error` or as by `timeout`), or all `sleep` for some
 // milliseconds. An argument such as `@b` stands for that client's id.
-#include "tests/app/waiting_room.hpp"
-#include "tests/redis/oracle.hpp"
+#include "tests/server/app/waiting_room.hpp"
+#include "tests/server/redis/oracle.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // A reload of certificates among many connections of one event loop.
 #include "actors/loop/sockets.hpp"
-#include "tests/security/certificates.hpp"
+#include "tests/support/certificates.hpp"
 
 #include <doctest/doctest.h>
 

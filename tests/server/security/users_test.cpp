@@ -1,7 +1,7 @@
 #include "app/cli/backup/restored_users.hpp"
 #include "app/users/passwords.hpp"
-#include "tests/app/fake_gateway.hpp"
-#include "tests/security/checks.hpp"
+#include "tests/server/app/fake_gateway.hpp"
+#include "tests/server/security/checks.hpp"
 
 #include <random>
 

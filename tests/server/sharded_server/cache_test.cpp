@@ -1,5 +1,5 @@
 // A sharded cluster as a cache.
-#include "tests/sharded/sharded_nodes.hpp"
+#include "tests/server/sharded_server/sharded_nodes.hpp"
 
 namespace troupe::sharded_tests {
 

@@ -1,5 +1,5 @@
 // What plain clients of a sharded cluster see. With four nodes, each lacks a replica of one group.
-#include "tests/sharded/sharded_nodes.hpp"
+#include "tests/server/sharded_server/sharded_nodes.hpp"
 
 #include <future>
 #include <set>

@@ -1,8 +1,8 @@
-#include "tests/process/chance.hpp"
-#include "tests/process/register_clients.hpp"
-#include "tests/process/steady_client.hpp"
-#include "tests/process/token_load.hpp"
-#include "tests/sharded/sharded_nodes.hpp"
+#include "tests/server/process/chance.hpp"
+#include "tests/server/process/register_clients.hpp"
+#include "tests/server/process/steady_client.hpp"
+#include "tests/server/process/token_load.hpp"
+#include "tests/server/sharded_server/sharded_nodes.hpp"
 
 #include <numeric>
 #include <set>

@@ -1,6 +1,6 @@
 // The feature levels of shards, as the logs of real nodes hold them.
-#include "tests/sharded/sharded_nodes.hpp"
-#include "tests/sharded/stored_level.hpp"
+#include "tests/server/sharded_server/sharded_nodes.hpp"
+#include "tests/server/sharded_server/stored_level.hpp"
 
 namespace troupe::sharded_tests {
 

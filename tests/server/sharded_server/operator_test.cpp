@@ -1,4 +1,4 @@
-#include "tests/sharded/sharded_nodes.hpp"
+#include "tests/server/sharded_server/sharded_nodes.hpp"
 #include "tests/support/sanitized.hpp"
 
 #include <array>

@@ -1,5 +1,5 @@
 // `troupe shard repair`, with real nodes.
-#include "tests/sharded/sharded_nodes.hpp"
+#include "tests/server/sharded_server/sharded_nodes.hpp"
 
 #include <array>
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "app/protocol/slots.hpp"
-#include "tests/process/growing_cluster.hpp"
+#include "tests/server/process/growing_cluster.hpp"
 
 #include <nlohmann/json.hpp>
 

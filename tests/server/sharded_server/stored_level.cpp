@@ -1,4 +1,4 @@
-#include "tests/sharded/stored_level.hpp"
+#include "tests/server/sharded_server/stored_level.hpp"
 
 #include "actors/shards/group/host.hpp"
 #include "app/cli/recover/examination.hpp"

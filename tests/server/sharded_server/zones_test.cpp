@@ -1,5 +1,5 @@
-#include "tests/process/steady_client.hpp"
-#include "tests/sharded/sharded_nodes.hpp"
+#include "tests/server/process/steady_client.hpp"
+#include "tests/server/sharded_server/sharded_nodes.hpp"
 
 #include <set>
 

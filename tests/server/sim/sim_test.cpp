@@ -1,4 +1,4 @@
-#include "tests/process/program.hpp"
+#include "tests/server/process/program.hpp"
 
 #include <sys/resource.h>
 

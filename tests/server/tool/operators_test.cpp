@@ -1,9 +1,9 @@
-// Who may administer an embedded node, and `troupe` against each owning class. tests/examples/upgrade_test.py and
+// Who may administer an embedded node, and `troupe` against each owning class. tests/release/examples/upgrade_test.py and
 // docs/develop/production.md use it with the lock service.
-#include "tests/embedding/durable_hosts.hpp"
-#include "tests/hosts/network.hpp"
-#include "tests/library/nodes.hpp"
-#include "tests/security/certificates.hpp"
+#include "tests/library/embedding/durable_hosts.hpp"
+#include "tests/support/network.hpp"
+#include "tests/library/replicated/nodes.hpp"
+#include "tests/support/certificates.hpp"
 #include "tests/support/http_get.hpp"
 #include "troupe/http.hpp"
 #include "troupe/shards.hpp"

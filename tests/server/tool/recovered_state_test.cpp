@@ -1,8 +1,8 @@
 // A state on disk after `troupe recover`, and `node::adopt_state`.
 #include "messages/log_offsets.hpp"
 #include "persistence/recovered_mark.hpp"
-#include "tests/library/journal.hpp"
-#include "tests/library/nodes.hpp"
+#include "tests/library/replicated/journal.hpp"
+#include "tests/library/replicated/nodes.hpp"
 
 #include <array>
 #include <cstdlib>

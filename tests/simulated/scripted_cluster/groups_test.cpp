@@ -1,6 +1,6 @@
 // Hosts of groups in the simulator. TROUPE_SEEDS=N plays N seeds, from TROUPE_SEED on.
 #include "actors/groups/campaign_pacer.hpp"
-#include "tests/scripted/group_story.hpp"
+#include "tests/simulated/scripted_cluster/group_story.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // Remote clients of a replicated actor, on virtual time.
-#include "tests/scripted/handle_story.hpp"
+#include "tests/simulated/scripted_cluster/handle_story.hpp"
 
 #include "messages/client_sessions.hpp"
 #include "tests/support/sample.hpp"

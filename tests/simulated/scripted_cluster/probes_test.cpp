@@ -2,7 +2,7 @@
 #include "actors/answering.hpp"
 #include "actors/applier/applier.hpp"
 #include "actors/seam/seam.hpp"
-#include "tests/scripted/slow_services.hpp"
+#include "tests/simulated/scripted_cluster/slow_services.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 /// \file
-/// A service that counts commands slowly, and reads that count behind a barrier. tests/mutants plays it too.
+/// A service that counts commands slowly, and reads that count behind a barrier. tests/deep/mutants plays it too.
 #pragma once
 
 #include "troupe/dice.hpp"

@@ -1,5 +1,5 @@
 /// \file
-/// Peers whose services idle, work long, are busy, and hang in handlers of their own. tests/mutants plays it too.
+/// Peers whose services idle, work long, are busy, and hang in handlers of their own. tests/deep/mutants plays it too.
 #pragma once
 
 #include "actors/members/messages.hpp"

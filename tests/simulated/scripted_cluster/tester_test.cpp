@@ -1,5 +1,5 @@
 // What the course's tester needs of a scripted cluster, and the controls of a peer.
-#include "tests/scripted/slow_counter.hpp"
+#include "tests/simulated/scripted_cluster/slow_counter.hpp"
 
 #include <doctest/doctest.h>
 

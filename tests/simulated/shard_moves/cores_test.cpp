@@ -6,7 +6,7 @@
 #include "actors/shards/routing/status_exchange.hpp"
 #include "messages/single_entry.hpp"
 #include "persistence/replica_directory.hpp"
-#include "tests/shards/lab_cluster.hpp"
+#include "tests/simulated/shard_moves/lab_cluster.hpp"
 
 namespace troupe::sharding {
 

@@ -1,6 +1,6 @@
 #include "stage/shards/repair_story.hpp"
 #include "stage/simulation.hpp"
-#include "tests/shards/lab_cluster.hpp"
+#include "tests/simulated/shard_moves/lab_cluster.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 #include "actors/shards/routing/group_session.hpp"
 #include "actors/shards/routing/late_queries.hpp"
 #include "messages/forwards.hpp"
-#include "tests/mutants/reordered_queries.hpp"
+#include "tests/simulated/shard_moves/reordered_queries.hpp"
 
 #include <doctest/doctest.h>
 

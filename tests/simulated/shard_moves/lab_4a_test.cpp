@@ -1,5 +1,5 @@
 // The shard controller's scenarios of the Raft course. Each group has one replica, on a controller's node.
-#include "tests/shards/lab_cluster.hpp"
+#include "tests/simulated/shard_moves/lab_cluster.hpp"
 #include "tests/support/seeds.hpp"
 
 namespace troupe::lab {

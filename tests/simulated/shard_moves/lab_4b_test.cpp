@@ -1,5 +1,5 @@
 // The sharded key/value scenarios of the Raft course. The ledger also checks every operation for linearizability.
-#include "tests/shards/lab_cluster.hpp"
+#include "tests/simulated/shard_moves/lab_cluster.hpp"
 #include "tests/support/seeds.hpp"
 
 namespace troupe::lab {

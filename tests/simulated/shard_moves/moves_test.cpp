@@ -10,8 +10,8 @@
 #include "actors/shards/routing/status_exchange.hpp"
 #include "messages/forwards.hpp"
 #include "messages/long_answers.hpp"
-#include "tests/shards/lab_cluster.hpp"
-#include "tests/shards/plain_group.hpp"
+#include "tests/simulated/shard_moves/lab_cluster.hpp"
+#include "tests/simulated/shard_moves/plain_group.hpp"
 
 #include <algorithm>
 

@@ -1,6 +1,6 @@
 // What `troupe recover` takes from the logs that are left behind random moves and crashes.
 #include "actors/shards/recovery/newest_copies.hpp"
-#include "tests/shards/plain_group.hpp"
+#include "tests/simulated/shard_moves/plain_group.hpp"
 
 #include <doctest/doctest.h>
 

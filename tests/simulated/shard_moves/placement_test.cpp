@@ -5,7 +5,7 @@
 #include "messages/features.hpp"
 #include "stage/shards/healing_story.hpp"
 #include "stage/shards/placement_checker.hpp"
-#include "tests/shards/lab_cluster.hpp"
+#include "tests/simulated/shard_moves/lab_cluster.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <algorithm>

@@ -3,7 +3,7 @@
 #include "actors/shards/recovery/newest_copies.hpp"
 #include "actors/shards/recovery/repair_driver.hpp"
 #include "actors/shards/routing/cluster_picture.hpp"
-#include "tests/shards/plain_group.hpp"
+#include "tests/simulated/shard_moves/plain_group.hpp"
 
 #include <doctest/doctest.h>
 

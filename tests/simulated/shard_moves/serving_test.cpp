@@ -2,7 +2,7 @@
 #include "actors/applier/applier_core.hpp"
 #include "actors/shards/coordinator.hpp"
 #include "messages/single_entry.hpp"
-#include "tests/shards/plain_group.hpp"
+#include "tests/simulated/shard_moves/plain_group.hpp"
 
 #include <doctest/doctest.h>
 

@@ -2,7 +2,7 @@
 #include "stage/cluster/register_workload.hpp"
 #include "stage/cluster/world.hpp"
 #include "stage/simulation.hpp"
-#include "tests/mutants/thin_follower.hpp"
+#include "tests/simulated/stories/thin_follower.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "tests/cores/codec_samples.hpp"
+#include "tests/unit/cores/codec_samples.hpp"
 
 #include <doctest/doctest.h>
 

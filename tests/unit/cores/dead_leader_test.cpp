@@ -1,5 +1,5 @@
 // When a leader counts as dead, and what a follower does about it: the decision alone, and on a peer's core.
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 #include "actors/peer/leader_watch.hpp"
 

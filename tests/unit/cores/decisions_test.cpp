@@ -6,7 +6,7 @@
 #include "actors/peer/vote.hpp"
 #include "actors/requests/forwarded_batches.hpp"
 #include "actors/requests/waiting_line.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 #include <set>
 

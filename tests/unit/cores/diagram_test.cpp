@@ -1,5 +1,5 @@
 #include "stage/report/diagram.hpp"
-#include "tests/cores/played.hpp"
+#include "tests/unit/cores/played.hpp"
 
 #include <doctest/doctest.h>
 #include <nlohmann/json.hpp>

@@ -1,7 +1,7 @@
 // Where to begin reading: what a broken promise is about, and the lines of the run that speak of it.
 #include "stage/report/disputed.hpp"
 #include "stage/report/story.hpp"
-#include "tests/cores/played.hpp"
+#include "tests/unit/cores/played.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 #include "actors/link/frame.hpp"
 #include "messages/envelope_codec.hpp"
-#include "tests/cores/codec_samples.hpp"
+#include "tests/unit/cores/codec_samples.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // A leader that hands over (thesis 3.10), and what happens to operations that come when nobody leads.
 #include "actors/requests/forwarded_batches.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

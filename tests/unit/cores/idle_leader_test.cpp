@@ -1,7 +1,7 @@
 // An idle leader sends fewer heartbeats, and goes back to the usual ones as soon as anything happens.
 #include "actors/peer/validate.hpp"
 #include "actors/replicator/progress.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 namespace troupe::test::idle_leader_test {
 

@@ -1,6 +1,6 @@
 // I15: what clients are answered is what the committed log says, and recent enough. Both checkers judge each story: the
 // oracle, which sees the log, and the search, which sees what clients saw.
-#include "tests/cores/told_history.hpp"
+#include "tests/unit/cores/told_history.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

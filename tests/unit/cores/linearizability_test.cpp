@@ -1,5 +1,5 @@
 // The search of Wing, Gong and Lowe.
-#include "tests/cores/told_history.hpp"
+#include "tests/unit/cores/told_history.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

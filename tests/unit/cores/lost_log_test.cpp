@@ -1,5 +1,5 @@
 // A peer whose log may lack what it has acknowledged: it has no say, and gets it back from a leader that knows of it.
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

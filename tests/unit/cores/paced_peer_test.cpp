@@ -1,5 +1,5 @@
 // A peer on a host of groups, which begins a pre-vote only when its host gives it a turn.
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 namespace paced_peer_test {
 

@@ -1,5 +1,5 @@
 // Raft's rules, one at a time, on a peer's core alone.
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

@@ -1,6 +1,6 @@
 // A replicator's core: one follower, probed, streamed to, backed up.
-#include "tests/cores/lone_peer.hpp"
-#include "tests/cores/progress_steps.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
+#include "tests/unit/cores/progress_steps.hpp"
 
 #include <algorithm>
 

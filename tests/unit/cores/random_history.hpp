@@ -2,7 +2,7 @@
 /// Histories by chance: one copy of a register does one thing after another, and clients hear of it with delays.
 #pragma once
 
-#include "tests/cores/told_history.hpp"
+#include "tests/unit/cores/told_history.hpp"
 #include "troupe/dice.hpp"
 
 #include <algorithm>

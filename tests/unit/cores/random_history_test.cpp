@@ -1,5 +1,5 @@
 // Both checkers against what needs no thought: trying all orders.
-#include "tests/cores/random_history.hpp"
+#include "tests/unit/cores/random_history.hpp"
 #include "tests/support/seeds.hpp"
 
 #include <numeric>

@@ -1,5 +1,5 @@
 // Linearizable reads (thesis 6.4).
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

@@ -1,6 +1,6 @@
 // Read leases: when a leader needs no round, and what a follower promises for that.
 #include "actors/replicator/progress.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 namespace troupe::test::read_lease_test {
 

@@ -1,6 +1,6 @@
 // What the first release says on a link, every later one says to the byte: clusters are upgraded node by node.
 #include "actors/link/frame.hpp"
-#include "tests/cores/codec_samples.hpp"
+#include "tests/unit/cores/codec_samples.hpp"
 #include "troupe/entry.hpp"
 
 #include <doctest/doctest.h>

@@ -2,8 +2,8 @@
 #include "actors/link/frame.hpp"
 #include "actors/link/send_queue.hpp"
 #include "messages/envelope_codec.hpp"
-#include "tests/cores/lone_peer.hpp"
-#include "tests/cores/progress_steps.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
+#include "tests/unit/cores/progress_steps.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

@@ -1,6 +1,6 @@
 // Slow disks, appliers that lag, and followers that were rolled back (docs/decisions/0047-slow-parts.md).
 #include "actors/peer/policies/handover_wait.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 #include "troupe/message_codec.hpp"
 
 #include <map>

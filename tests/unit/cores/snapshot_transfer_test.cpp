@@ -1,6 +1,6 @@
 // A replicator whose follower needs entries that the leader's log has no more.
-#include "tests/cores/lone_peer.hpp"
-#include "tests/cores/progress_steps.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
+#include "tests/unit/cores/progress_steps.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

@@ -1,6 +1,6 @@
 // A replicator and a follower's core, over a modelled link and disk: how fast a snapshot moves, and what queues.
 #include "actors/replicator/progress.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 #include <algorithm>
 #include <map>

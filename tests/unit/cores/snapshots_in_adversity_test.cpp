@@ -1,6 +1,6 @@
 // What a hostile reading of snapshots and full disks has found, told as stories to the cores.
-#include "tests/cores/lone_peer.hpp"
-#include "tests/cores/progress_steps.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
+#include "tests/unit/cores/progress_steps.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

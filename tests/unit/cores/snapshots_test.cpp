@@ -2,7 +2,7 @@
 #include "actors/peer/snapshot_policy.hpp"
 #include "messages/snapshot_content.hpp"
 #include "messages/wire.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 #include "troupe/snapshot.hpp"
 
 #include <algorithm>

@@ -1,5 +1,5 @@
 // Which followers a leader serves at once, and which in batches.
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 #include "troupe/dice.hpp"
 
 #include <array>

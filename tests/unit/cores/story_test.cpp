@@ -1,6 +1,6 @@
 #include "stage/report/reading.hpp"
 #include "stage/report/story.hpp"
-#include "tests/cores/played.hpp"
+#include "tests/unit/cores/played.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // Split votes, and how a follower dates its state.
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 namespace troupe::test {
 

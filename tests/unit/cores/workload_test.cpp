@@ -1,7 +1,7 @@
 // An applier's core: entries and queries cut into portions.
 #include "actors/applier/workload.hpp"
 
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

@@ -1,6 +1,6 @@
 // When a peer warns of its applier, and when a leader hands over because of it.
 #include "actors/peer/policies/applier_watch.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 namespace troupe::applier_watch_test {
 

@@ -1,6 +1,6 @@
 // Committed entries reach the applier once and in order, from memory or from the disk.
 #include "actors/peer/policies/apply_feed.hpp"
-#include "tests/peer/leader_parts.hpp"
+#include "tests/unit/peer/leader_parts.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

@@ -4,7 +4,7 @@
 #include "actors/port/time_slices.hpp"
 #include "actors/requests/client_requests.hpp"
 #include "messages/forwards.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 namespace troupe::bulk_test {
 

@@ -1,7 +1,7 @@
 // What becomes of clients' operations while leaders come and go, links break, and answers come late or never.
 #include "actors/requests/node_session.hpp"
-#include "tests/cores/lone_peer.hpp"
-#include "tests/peer/leader_parts.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
+#include "tests/unit/peer/leader_parts.hpp"
 
 #include <deque>
 #include <functional>

@@ -1,6 +1,6 @@
 // A message waits until the write it rests on is durable.
 #include "actors/peer/durability.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

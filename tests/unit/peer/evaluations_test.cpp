@@ -3,7 +3,7 @@
 #include "actors/peer/policies/evaluations.hpp"
 #include "messages/allocation_meter.hpp"
 #include "messages/fork_abandoned.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 #include "troupe/evaluation_watch.hpp"
 
 namespace troupe::evaluations_test {

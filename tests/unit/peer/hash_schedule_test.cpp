@@ -1,7 +1,7 @@
 // When a leader makes the replicas hash their state, and what that costs.
 #include "actors/applier/applier_core.hpp"
 #include "actors/peer/peer_core.hpp"
-#include "tests/peer/leader_parts.hpp"
+#include "tests/unit/peer/leader_parts.hpp"
 
 namespace troupe::hash_schedule_test {
 

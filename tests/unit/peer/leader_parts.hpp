@@ -3,7 +3,7 @@
 #pragma once
 
 #include "actors/peer/peer_context.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 namespace troupe::test {
 

@@ -1,6 +1,6 @@
 // What a leader keeps for a follower that it sends a snapshot.
 #include "actors/peer/policies/log_pins.hpp"
-#include "tests/peer/leader_parts.hpp"
+#include "tests/unit/peer/leader_parts.hpp"
 
 namespace troupe::log_pins_test {
 

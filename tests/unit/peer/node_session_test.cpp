@@ -1,6 +1,6 @@
 // What a node's session sends, and what its clients receive, while leaders change and replies are lost.
 #include "actors/requests/node_session.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 namespace troupe::node_session_test {
 

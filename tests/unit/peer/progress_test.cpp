@@ -2,7 +2,7 @@
 #include "actors/applier/applier_core.hpp"
 #include "actors/peer/policies/applier_probes.hpp"
 #include "actors/port/read_deadlines.hpp"
-#include "tests/peer/leader_parts.hpp"
+#include "tests/unit/peer/leader_parts.hpp"
 
 namespace troupe::progress_test {
 

@@ -1,7 +1,7 @@
 // What a node sends after a restart, before it has applied its feature level again.
 #include "actors/peer/peer_core.hpp"
 #include "messages/single_entry.hpp"
-#include "tests/cores/lone_peer.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 namespace troupe::session_start_test {
 

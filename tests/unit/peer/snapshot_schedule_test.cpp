@@ -1,7 +1,7 @@
 // When a peer takes a snapshot, and when its log may go.
 #include "actors/peer/policies/snapshot_schedule.hpp"
 #include "messages/snapshot_content.hpp"
-#include "tests/peer/leader_parts.hpp"
+#include "tests/unit/peer/leader_parts.hpp"
 
 using namespace troupe;
 using namespace troupe::test;

@@ -1,6 +1,6 @@
 // Consecutive starts share a block, and each gets the reply that it would get alone.
 #include "actors/requests/client_requests.hpp"
-#include "tests/peer/leader_parts.hpp"
+#include "tests/unit/peer/leader_parts.hpp"
 
 #include <random>
 #include <set>

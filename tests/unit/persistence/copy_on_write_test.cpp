@@ -1,7 +1,7 @@
 // Real file systems that write elsewhere what is overwritten, or share blocks between copies: on a full disk the log
 // goes on, or holds what comes until there is room.
 #include "support.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 #include "support.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // A running log finds out when somebody deletes a file that its next start needs.
-#include "tests/persistence/operations.hpp"
-#include "tests/persistence/snapshots.hpp"
+#include "tests/unit/persistence/operations.hpp"
+#include "tests/unit/persistence/snapshots.hpp"
 
 #include <doctest/doctest.h>
 

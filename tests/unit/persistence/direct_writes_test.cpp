@@ -1,7 +1,7 @@
 // The log is written in whole blocks, past the page cache.
 #include "persistence/block_appender.hpp"
-#include "tests/persistence/failing_calls.hpp"
-#include "tests/persistence/snapshots.hpp"
+#include "tests/unit/persistence/failing_calls.hpp"
+#include "tests/unit/persistence/snapshots.hpp"
 
 #include <doctest/doctest.h>
 

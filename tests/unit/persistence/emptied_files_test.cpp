@@ -1,6 +1,6 @@
 // A running log finds out when somebody empties or replaces one of its files, as logrotate does.
-#include "tests/persistence/real_directory.hpp"
-#include "tests/persistence/snapshots.hpp"
+#include "tests/unit/persistence/real_directory.hpp"
+#include "tests/unit/persistence/snapshots.hpp"
 
 #include <doctest/doctest.h>
 

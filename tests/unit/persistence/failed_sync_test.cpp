@@ -2,7 +2,7 @@
 // must be there all the same when the power goes.
 #include "effort.hpp"
 #include "operations.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

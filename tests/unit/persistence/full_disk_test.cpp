@@ -2,7 +2,7 @@
 // restart.
 #include "operations.hpp"
 #include "persistence/data_directory.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

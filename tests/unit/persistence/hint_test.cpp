@@ -1,6 +1,6 @@
 // What was durable, as a second file knows it: an end of the log that is gone is missed.
 #include "support.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

@@ -6,7 +6,7 @@
 #include "persistence/log_dump.hpp"
 #include "snapshots.hpp"
 #include "support.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

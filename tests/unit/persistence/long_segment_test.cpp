@@ -2,7 +2,7 @@
 #include "bad_sectors.hpp"
 #include "persistence/readable_part.hpp"
 #include "support.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

@@ -2,7 +2,7 @@
 // it, or nothing does, and the node is one that has its term and its vote, and no say.
 #include "losses.hpp"
 #include "snapshots.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

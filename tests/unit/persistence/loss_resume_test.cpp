@@ -1,7 +1,7 @@
 // A log that is being cut for a loss, and one that was: a start that was cut short is made good, and what an operator
 // can have done is refused before, meanwhile and after.
 #include "losses.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

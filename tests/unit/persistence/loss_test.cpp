@@ -2,7 +2,7 @@
 // says durably that it has lost something before it lets go of anything.
 #include "losses.hpp"
 #include "persistence/loss.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

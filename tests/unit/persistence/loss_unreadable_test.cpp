@@ -5,7 +5,7 @@
 #include "persistence/data_directory.hpp"
 #include "persistence/log_dump.hpp"
 #include "persistence/log_inspection.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
 // Damage to data that a start does not need costs nothing. All other damage is still refused.
 #include "persistence/data_directory.hpp"
 #include "persistence/loss.hpp"
-#include "tests/persistence/bad_sectors.hpp"
-#include "tests/persistence/snapshots.hpp"
+#include "tests/unit/persistence/bad_sectors.hpp"
+#include "tests/unit/persistence/snapshots.hpp"
 
 #include <cerrno>
 #include <doctest/doctest.h>

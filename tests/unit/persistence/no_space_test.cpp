@@ -1,6 +1,6 @@
 // Any call may meet a full disk, also one that writes no bytes.
 #include "persistence/replica_directory.hpp"
-#include "tests/persistence/operations.hpp"
+#include "tests/unit/persistence/operations.hpp"
 
 #include <doctest/doctest.h>
 

@@ -2,7 +2,7 @@
 #include "persistence/file_system.hpp"
 #include "persistence/segment_supply.hpp"
 #include "persistence/snapshot_store.hpp"
-#include "tests/persistence/failing_calls.hpp"
+#include "tests/unit/persistence/failing_calls.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 // The beginning of the log goes when no group needs it any more, and whatever is missing otherwise is missed.
 #include "snapshots.hpp"
 #include "support.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
-#include "tests/persistence/shared_log_story.hpp"
+#include "tests/unit/persistence/shared_log_story.hpp"
 
-#include "tests/persistence/ledger.hpp"
+#include "tests/unit/persistence/ledger.hpp"
 
 #include <cerrno>
 #include <stdexcept>

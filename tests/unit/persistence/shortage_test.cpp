@@ -1,8 +1,8 @@
 // The process runs out of file descriptors, or meets its limit on file sizes. The disk itself is sound.
 #include "persistence/replica_directory.hpp"
-#include "tests/persistence/operations.hpp"
-#include "tests/persistence/real_directory.hpp"
-#include "tests/persistence/snapshots.hpp"
+#include "tests/unit/persistence/operations.hpp"
+#include "tests/unit/persistence/real_directory.hpp"
+#include "tests/unit/persistence/snapshots.hpp"
 #include "tests/support/resource_limit.hpp"
 #include "troupe/durable_log.hpp"
 

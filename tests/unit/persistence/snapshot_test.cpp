@@ -1,7 +1,7 @@
 #include "snapshots.hpp"
 
 #include "persistence/little_endian.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // A large spare is zeroed in many short chores, and is used only when it is whole.
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // Where a group's log begins: entries that a snapshot stands for are forgotten.
 #include "support.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

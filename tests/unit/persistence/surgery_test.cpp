@@ -3,7 +3,7 @@
 // always recovered. How many cases there were is printed.
 #include "effort.hpp"
 #include "support.hpp"
-#include "tests/persistence/support.hpp"
+#include "tests/unit/persistence/support.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 // Snapshots and zeros reach the device in small steps. A step that fails is a failed sync.
 #include "persistence/segment.hpp"
 #include "persistence/snapshot_file.hpp"
-#include "tests/persistence/failing_calls.hpp"
+#include "tests/unit/persistence/failing_calls.hpp"
 
 #include <doctest/doctest.h>
 

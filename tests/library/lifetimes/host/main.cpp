@@ -1,5 +1,5 @@
 // Gives an owner the storage duration that the variable STORAGE names. Exits with 0 if all goes well.
-#include "tests/lifetimes/host/owners.hpp"
+#include "tests/library/lifetimes/host/owners.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>

@@ -1,4 +1,4 @@
-#include "tests/lifetimes/host/owners.hpp"
+#include "tests/library/lifetimes/host/owners.hpp"
 
 #include "tests/support/patience.hpp"
 #include "troupe/client.hpp"

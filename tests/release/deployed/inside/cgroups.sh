@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Runs after lifecycle.sh. The kernel must kill no node in its cgroup.
-# shellcheck source=tests/deployed/inside/common.sh
+# shellcheck source=tests/release/deployed/inside/common.sh
 source /share/inside/common.sh
 units=(troupe troupe2 troupe3)
 

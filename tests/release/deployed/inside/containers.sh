@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Follows docs/operate/containers.md.
-# shellcheck source=tests/deployed/inside/common.sh
+# shellcheck source=tests/release/deployed/inside/common.sh
 source /share/inside/common.sh
 
 # documented START: runs the page's command that begins so.

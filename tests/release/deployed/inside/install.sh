@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# Follows docs/operate/install.md, with `insecure`. tests/packaging/install_test.py has its certificates and password.
+# Follows docs/operate/install.md, with `insecure`. tests/release/packaging/install_test.py has its certificates and password.
 # Node 1 is the package's unit, and two copies of it stand for the other machines.
-# shellcheck source=tests/deployed/inside/common.sh
+# shellcheck source=tests/release/deployed/inside/common.sh
 source /share/inside/common.sh
 
 step "apt installs the package, and redis-cli with it"

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Runs after install.sh and a reboot.
-# shellcheck source=tests/deployed/inside/common.sh
+# shellcheck source=tests/release/deployed/inside/common.sh
 source /share/inside/common.sh
 
 # restarts_after COMMAND...

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Starts the container that containers.sh has left, on a kernel without IPv6.
-# shellcheck source=tests/deployed/inside/common.sh
+# shellcheck source=tests/release/deployed/inside/common.sh
 source /share/inside/common.sh
 export PATH=$PATH:$PWD/context/troupe/bin TROUPE_REQUIREPASS=secret REDISCLI_AUTH=secret
 

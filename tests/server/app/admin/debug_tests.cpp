@@ -1,5 +1,5 @@
 // DEBUG RELOAD and DEBUG DIGEST, as tests of other programs use them.
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // SENTINEL, its events, and the subscriptions that carry them.
-#include "tests/app/waiting_room.hpp"
+#include "tests/server/app/waiting_room.hpp"
 
 #include <doctest/doctest.h>
 

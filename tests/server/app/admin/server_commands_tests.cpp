@@ -1,5 +1,5 @@
 // What clients ask of the server itself: passwords, settings, other clients, and what it has noted.
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // RESTORE takes back what DUMP gave, and any other bytes without harm. That redis-server takes them, too, and what it
-// gives, is in tests/redis/dump.txt.
+// gives, is in tests/server/redis/dump.txt.
 #include "app/commands/rdb/dump_bytes.hpp"
 #include "app/store/execute.hpp"
 

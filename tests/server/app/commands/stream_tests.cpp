@@ -4,7 +4,7 @@
 
 #include "app/kv/command.hpp"
 #include "app/store/execute.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <doctest/doctest.h>
 

@@ -3,7 +3,7 @@
 #include "app/kv/command.hpp"
 #include "app/kv/databases.hpp"
 #include "app/store/execute.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,4 +1,4 @@
-#include "tests/app/fake_node.hpp"
+#include "tests/server/app/fake_node.hpp"
 
 #include "app/health/version.hpp"
 

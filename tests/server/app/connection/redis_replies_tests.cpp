@@ -1,4 +1,4 @@
-#include "tests/app/fake_node.hpp"
+#include "tests/server/app/fake_node.hpp"
 
 #include <doctest/doctest.h>
 
@@ -15,7 +15,7 @@ struct exchange {
 };
 
 constexpr exchange captured[] = {
-#include "tests/app/connection/redis_replies.inc"
+#include "tests/server/app/connection/redis_replies.inc"
 };
 
 } // namespace

@@ -1,5 +1,5 @@
 // Commands of a transaction that only the node or its peer can answer.
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,8 +1,8 @@
 // Large arguments go through the log in pieces. Here "large" is over 160 bytes, so a small piece has 10.
 #include "app/store/uploads.hpp"
-#include "tests/app/fake_gateway.hpp"
-#include "tests/app/kv_world.hpp"
-#include "tests/app/resp_text.hpp"
+#include "tests/server/app/fake_gateway.hpp"
+#include "tests/server/app/kv_world.hpp"
+#include "tests/server/app/resp_text.hpp"
 #include "troupe/dice.hpp"
 
 #include <doctest/doctest.h>

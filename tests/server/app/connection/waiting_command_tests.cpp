@@ -1,7 +1,7 @@
 // Clients that wait for elements, as their node has them.
 #include "app/connection/waiting_command.hpp"
-#include "tests/app/kv_world.hpp"
-#include "tests/app/waiting_room.hpp"
+#include "tests/server/app/kv_world.hpp"
+#include "tests/server/app/waiting_room.hpp"
 
 #include <doctest/doctest.h>
 

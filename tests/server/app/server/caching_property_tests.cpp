@@ -1,7 +1,7 @@
 // Two nodes whose replicas are behind, and clients that cache: none keeps a value that is no longer there,
 // and none sees a write while it keeps what that write or an earlier one has replaced.
 #include "app/store/key_changes.hpp"
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // CLIENT TRACKING as several clients of a node have it.
-#include "tests/app/waiting_room.hpp"
+#include "tests/server/app/waiting_room.hpp"
 
 #include <doctest/doctest.h>
 

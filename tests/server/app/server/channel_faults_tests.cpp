@@ -1,7 +1,7 @@
 // Three servers with real stores share a log that loses, delays and doubles their entries. Replicas lag, install
 // snapshots and stop between any two deliveries. Each subscriber still receives its messages once and in order.
 #include "app/protocol/reply_parts.hpp"
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
-// Publish and subscribe at one node: limits, time slices and feature levels. tests/redis compares the replies.
-#include "tests/app/waiting_room.hpp"
+// Publish and subscribe at one node: limits, time slices and feature levels. tests/server/redis compares the replies.
+#include "tests/server/app/waiting_room.hpp"
 
 #include <doctest/doctest.h>
 

@@ -2,7 +2,7 @@
 #include "app/admin/metrics.hpp"
 #include "app/health/status.hpp"
 #include "app/node/heap_trimmer.hpp"
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 #include <sys/resource.h>

@@ -1,7 +1,7 @@
 // The cursors of the four scans, as clients hand them back.
 #include "app/kv/cursor.hpp"
 #include "app/kv/hash.hpp"
-#include "tests/app/waiting_room.hpp"
+#include "tests/server/app/waiting_room.hpp"
 
 #include <doctest/doctest.h>
 

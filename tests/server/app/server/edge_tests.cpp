@@ -1,6 +1,6 @@
 // Promises at the edges: the order of reads, a clean stop, changes of users, a node whose clock is off.
 #include "app/users/confirmations.hpp"
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

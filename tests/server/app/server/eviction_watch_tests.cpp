@@ -2,7 +2,7 @@
 #include "app/node/memory_plan.hpp"
 #include "app/store/memory_entry.hpp"
 #include "app/store/room_request.hpp"
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // A command that needs a higher feature level.
 #include "app/connection/connection_call.hpp"
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // No client keeps the event loop for long, or makes its node hold memory that nothing counts.
-#include "tests/app/fake_gateway.hpp"
-#include "tests/app/resp_text.hpp"
+#include "tests/server/app/fake_gateway.hpp"
+#include "tests/server/app/resp_text.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 // Replies share large values with the store, and such values cross a connection at a pace while others ask.
 #include "app/commands/strings/shared_values.hpp"
-#include "tests/app/fake_gateway.hpp"
-#include "tests/app/resp_text.hpp"
+#include "tests/server/app/fake_gateway.hpp"
+#include "tests/server/app/resp_text.hpp"
 #include "troupe/dice.hpp"
 
 #include <doctest/doctest.h>

@@ -1,7 +1,7 @@
 // A node's clients while a leader reports a long script.
 #include "app/commands/scripts/function_statistics.hpp"
 #include "messages/single_entry.hpp"
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

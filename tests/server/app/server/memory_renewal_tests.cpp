@@ -1,7 +1,7 @@
 // How a leader turns its voters' measurements into room.
 #include "app/health/health_report.hpp"
 #include "app/node/memory_plan.hpp"
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // --max-memory below level 3: when the log hears that memory is full, and what clients see of it.
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

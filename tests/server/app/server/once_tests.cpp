@@ -1,6 +1,6 @@
 // TROUPE.ONCE as a client sees it: its arguments, what it wraps, permissions and refusals.
-#include "tests/app/fake_gateway.hpp"
-#include "tests/app/resp_text.hpp"
+#include "tests/server/app/fake_gateway.hpp"
+#include "tests/server/app/resp_text.hpp"
 
 #include <doctest/doctest.h>
 

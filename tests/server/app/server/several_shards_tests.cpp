@@ -1,6 +1,6 @@
 // Commands that go to several shards: their rounds, their order and their bounds.
 #include "app/protocol/slots.hpp"
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 // The entries that a node writes by itself, for group 0's store and for shards.
-#include "tests/app/waiting_room.hpp"
+#include "tests/server/app/waiting_room.hpp"
 
 #include <doctest/doctest.h>
 

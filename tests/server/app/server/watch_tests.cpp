@@ -1,5 +1,5 @@
 // Exact WATCH, as clients see it.
-#include "tests/app/fake_gateway.hpp"
+#include "tests/server/app/fake_gateway.hpp"
 
 #include <doctest/doctest.h>
 

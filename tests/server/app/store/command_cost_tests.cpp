@@ -4,7 +4,7 @@
 #include "app/store/execute.hpp"
 #include "app/store/waiting_calls.hpp"
 #include "app/users/user_table.hpp"
-#include "tests/app/two_replicas.hpp"
+#include "tests/server/app/two_replicas.hpp"
 
 #include <ranges>
 #include <string>

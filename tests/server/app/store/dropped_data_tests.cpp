@@ -2,8 +2,8 @@
 #include "app/kv/fork_budget.hpp"
 #include "app/node/memory_guard.hpp"
 #include "app/store/shard_store.hpp"
-#include "tests/app/kv_world.hpp"
-#include "tests/app/store_applier.hpp"
+#include "tests/server/app/kv_world.hpp"
+#include "tests/server/app/store_applier.hpp"
 
 namespace troupe::dropped_data_tests {
 

@@ -1,7 +1,7 @@
 // How Redis would keep a collection, on a replica that carries out what other nodes ask. What a node's own clients see
-// is compared with redis-server in tests/redis/server_replies_tests.cpp.
+// is compared with redis-server in tests/server/redis/server_replies_tests.cpp.
 #include "app/store/execute.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 // Replicas agree on what depends on more than the data: on times, and on what was changed when.
 #include "app/store/execute.hpp"
 #include "app/store/transaction.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <stdexcept>
 

@@ -1,4 +1,4 @@
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <stdexcept>
 

@@ -1,6 +1,6 @@
 // A state of which views are taken is changed as one of which none is, and so is one that was loaded.
 #include "app/store/execute.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,5 +1,5 @@
 #include "app/protocol/integer.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <map>
 #include <optional>

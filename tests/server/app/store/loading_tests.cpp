@@ -1,7 +1,7 @@
 // A snapshot's rows and deadlines are loaded in bulk.
 #include "app/store/execute.hpp"
 #include "messages/allocation_meter.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <random>
 

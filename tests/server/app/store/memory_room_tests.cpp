@@ -7,8 +7,8 @@
 #include "app/store/watching.hpp"
 #include "messages/allocation_meter.hpp"
 #include "messages/fork_abandoned.hpp"
-#include "tests/app/kv_world.hpp"
-#include "tests/shards/plain_group.hpp"
+#include "tests/server/app/kv_world.hpp"
+#include "tests/simulated/shard_moves/plain_group.hpp"
 #include "troupe/dice.hpp"
 
 #include <malloc.h>

@@ -1,7 +1,7 @@
 // Commands that Redis 7.0 lacks. `script/soak newer` compares their replies with those of Redis 8 and Valkey 9.
 #include "app/store/execute.hpp"
-#include "tests/app/fake_gateway.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/fake_gateway.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // Prefetching keys is a hint: whatever bytes it is given, answers and state stay what they are.
 #include "app/store/execute.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 #include "troupe/dice.hpp"
 
 TEST_CASE("a large store does the same with commands that come together as with single ones, damaged ones included") {

@@ -1,7 +1,7 @@
 // A store frees its keys before a received snapshot is built, and nothing sees it in between.
 #include "app/store/shard_store.hpp"
-#include "tests/app/store_applier.hpp"
-#include "tests/shards/plain_group.hpp"
+#include "tests/server/app/store_applier.hpp"
+#include "tests/simulated/shard_moves/plain_group.hpp"
 
 namespace troupe::received_snapshot_tests {
 

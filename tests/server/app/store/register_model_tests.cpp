@@ -2,7 +2,7 @@
 #include "stage/checkers/register_model.hpp"
 
 #include "app/protocol/reply.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 #include "troupe/dice.hpp"
 
 using namespace troupe;

@@ -1,5 +1,5 @@
 // The store may change its layout in memory, but nothing that old logs and old replicas depend on.
-#include "tests/app/store/verdicts.hpp"
+#include "tests/server/app/store/verdicts.hpp"
 
 #include <doctest/doctest.h>
 

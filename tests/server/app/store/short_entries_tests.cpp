@@ -1,7 +1,7 @@
 // What released logs hold replays as it did then. What no release has written stops the node.
 #include "app/store/execute.hpp"
 #include "app/store/transaction.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <random>
 

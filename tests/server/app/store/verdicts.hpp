@@ -1,6 +1,6 @@
 /// \file
 /// Prints all that replicas must agree on, for a random history of commands.
-/// A release's store has printed `verdicts.txt` in tests/released with it. So the history must never change.
+/// A release's store has printed `verdicts.txt` in tests/release/released with it. So the history must never change.
 #pragma once
 
 #include "app/kv/fork_budget.hpp"

@@ -2,7 +2,7 @@
 // is still there. Seeded: the same seed gives the same story.
 #include "app/connection/waiting_command.hpp"
 #include "app/kv/command.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <doctest/doctest.h>
 

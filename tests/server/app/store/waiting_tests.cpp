@@ -3,7 +3,7 @@
 #include "app/store/store.hpp"
 #include "app/store/transaction.hpp"
 #include "app/store/waiting_calls.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <doctest/doctest.h>
 

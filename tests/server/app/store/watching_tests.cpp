@@ -2,7 +2,7 @@
 #include "app/store/execute.hpp"
 #include "app/store/transaction.hpp"
 #include "app/store/watching.hpp"
-#include "tests/app/kv_world.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 #include <doctest/doctest.h>
 

@@ -1,7 +1,7 @@
 // No limit fails one command of a transaction that writes.
 #include "app/commands/cost_estimate.hpp"
 #include "app/store/memory_entry.hpp"
-#include "tests/app/two_replicas.hpp"
+#include "tests/server/app/two_replicas.hpp"
 
 #include <string>
 #include <vector>
