@@ -177,7 +177,7 @@ private:
 
   void note(const membership& members) {
     const auto* before = directory_->changed_members().find(directory_->identity().node);
-    if (const auto* own = members.find(directory_->identity().node); own && before && own->address != before->address)
+    if (const auto* own = members.find(directory_->identity().node); own && before && own->is_moved(*before))
       logs().warn("event=moved address={0} remedy=\"restart this node with {1}{0}\"", own->address, terms().listen_at);
     directory_->remember_members(members);
     for (const auto& [id, each] : members.members)

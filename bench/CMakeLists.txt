@@ -1,3 +1,16 @@
+# By hand, for example: ninja -C build/release store_bench && build/release/bin/store_bench
+foreach(bench typed_requests idle_peers)
+  add_executable(${bench} EXCLUDE_FROM_ALL ${bench}.cpp)
+  target_link_libraries(${bench} PRIVATE troupe_actors)
+  target_precompile_headers(${bench} REUSE_FROM troupe_peer)
+endforeach()
+if(TROUPE_PROGRAM)
+  foreach(bench store_bench memory_bench)
+    add_executable(${bench} EXCLUDE_FROM_ALL ${bench}.cpp)
+    target_link_libraries(${bench} PRIVATE troupe_app_cli)
+  endforeach()
+endif()
+
 # The library as its users link it, beside canonical raft, if that is installed. script/compare builds and starts them.
 # They need none of the tests' packages, so the preset `package` has them, too.
 find_path(raft_include raft/uv.h)

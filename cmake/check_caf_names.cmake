@@ -10,8 +10,8 @@ if(NOT ROOT)
   cmake_path(GET CMAKE_CURRENT_LIST_DIR PARENT_PATH ROOT)
 endif()
 
-set(folders include messages persistence actors stage app/health app/http examples bench tests/library/embedding
-            tests/library/replicated tests/library/links tests/library/loop tests/simulated/scripted_cluster tests/simulated/shard_moves tests/simulated/stories tests/support)
+set(folders include messages persistence actors stage app/health app/http examples bench tests/library tests/simulated
+            tests/support)
 set(exempt "/seam/|^include/troupe/(compat|detail/local_message|remote_fields)\\.hpp$|^examples/caf_1_")
 
 set(version_tests "CAF_(MAJOR_|MINOR_)?VERSION" "TROUPE_CAF_1" "CAF_ENABLE_TYPE_ID_CHECKS")

@@ -1,7 +1,7 @@
 #include "actors/tls/authority.hpp"
 
 #include "actors/tls/pem.hpp"
-#include "app/users/passwords.hpp"
+#include "actors/tls/secrets.hpp"
 
 #include <string_view>
 
@@ -98,7 +98,7 @@ void identify(X509_CRL& list, const signer& issuer) {
 
 key_pair new_authority(const std::string& cluster, const validity& valid) {
   // Two authorities of one cluster differ by name, for revocation lists go by that.
-  return make("ca", "Troupe CA " + users::random_digits(16), valid,
+  return make("ca", "Troupe CA " + tls::random_digits(16), valid,
               {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
                {NID_key_usage, "critical,keyCertSign,cRLSign"},
                {NID_subject_alt_name, "URI:" + std::string{scheme} + cluster}},

@@ -3,25 +3,28 @@
 # A deeper check builds what it needs, uses fixed seeds, and takes under 20 minutes on two cores.
 # Add one to `deeper_checks` only after `script/test NAME` has passed, because CI runs that list.
 
-# The suites by their labels. Whatever has none of these labels runs with the suites in virtual time.
-with_server='clients|process|programs|hosts|redis|migration|modes|security|health|http|browser|native_client|sharded'
-with_sockets="$with_server|loop|links|embedding|lifetimes|library|examples|groups|packaging|manual|caf_1"
+# The suites by their labels, which are the names of their folders.
+# Whatever has none of the labels with sockets runs with the suites in virtual time.
+suites_in() { for each in "$@"; do (cd "tests/$each" && printf '%s|' */); done | awk '{ gsub("/|[|]$", ""); print }'; }
+with_server='clients|process|programs|namespaces|redis|migration|modes|security|health|http|browser|native_client|sharded_server|tool'
+with_sockets="$with_server|$(suites_in library)|examples|packaging|manual|caf_1"
 only_deeper='installed|released|full'
-of_raft=(cores peer persistence stories scripted links embedding) # These also build without app/.
+of_raft=$(suites_in unit simulated library) # These build without the server.
 
 cores=$(nproc)
 side_by_side=$((4 * cores > 16 ? 16 : 4 * cores)) # Tests of real nodes mostly wait.
 
-virtual_time() { run release "$cores" -LE "^($with_sockets|$only_deeper)\$"; }
-real_processes() { run release "$side_by_side" -L "^($with_sockets)\$"; }
+# Both take further options of ctest.
+virtual_time() { run release "$cores" -LE "^($with_sockets|$only_deeper)\$" "$@"; }
+real_processes() { run release "$side_by_side" -L "^($with_sockets)\$" "$@"; }
 
-# With CAF_ROOT, it uses that CAF, a build folder of its own, and every suite that needs no app/.
+# With CAF_ROOT, it uses that CAF and a build folder of its own.
 raft_suites() {
-  local labels preset=release chosen=("${of_raft[@]}")
+  local labels preset=release chosen
+  IFS='|' read -ra chosen <<<"$of_raft"
   phase "setup for Raft" setup --raft-test || return
   if [ -n "${CAF_ROOT-}" ]; then
     preset=caf-root
-    chosen+=(loop shards library)
     phase "configuration for CAF_ROOT" configure_caf_root || return
     if grep -q ' suite_caf_1:' build/caf-root/build.ninja; then
       chosen+=(caf_1)
@@ -34,6 +37,14 @@ raft_suites() {
   phase "Raft on real sockets" run $preset "$side_by_side" -L "$labels" -L "^($with_sockets)\$"
 }
 
+# The tests of script/ run with the linters.
+test_scripts() {
+  local each
+  for each in script/tests/*_test.py; do as_test /usr/bin/python3 -B "$each"; done
+  as_test bash "$PWD/script/tests/caf_version.sh" "$PWD/cmake"
+  as_test bash "$PWD/script/tests/caf_names.sh" "$PWD"
+}
+
 # CMake would keep an earlier CAF, or take the system's if CAF_ROOT has none.
 configure_caf_root() {
   [ -f "$CAF_ROOT/include/caf/all.hpp" ] || fail "CAF_ROOT, because there is no $CAF_ROOT/include/caf/all.hpp" || return
@@ -42,9 +53,7 @@ configure_caf_root() {
 }
 
 build_examples_to_mix() {
-  local programs=(kv_server kv_client)
-  ! grep -q ' lock_server:' build/caf-root/build.ninja || programs+=(lock_server lock_client)
-  CAF_ROOT='' build release -DTROUPE_PROGRAM=OFF -DTROUPE_TESTS=raft "${programs[@]}"
+  CAF_ROOT='' build release -DTROUPE_PROGRAM=OFF -DTROUPE_TESTS=raft kv_server kv_client lock_server lock_client
 }
 
 # build_suites [REGEX]: builds what the matching suites need (tests/suites.cmake), or else everything.
@@ -95,7 +104,7 @@ compare_with_redis_7_2() {
 # run_check NAME
 run_check() {
   case $1 in
-    lint) as_test script/check ;;
+    lint) test_scripts; as_test script/check ;;
     redis-7.2) compare_with_redis_7_2 ;;
     mutants) build mutants mutants troupe && run mutants "$cores" -L '^mutants$' ;;
     asan-sim) build asan troupe && run asan "$cores" -R '^Short runs' ;;
@@ -117,5 +126,5 @@ run_check() {
 
 # Prints the suites whose tests play samples, each with a `|` behind it.
 sampling_suites() {
-  grep -rlE 'over_seeds|sample_or_full' tests --include='*pp' | cut -d / -f 2 | sort -u | tr '\n' '|'
+  grep -rlE 'over_seeds|sample_or_full' tests --include='*pp' | cut -d / -f 3 | sort -u | tr '\n' '|'
 }

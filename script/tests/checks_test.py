@@ -13,15 +13,13 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(tiny NONE)
 enable_testing()
-foreach(label cores loop process installed full)
+foreach(label cores loop app process installed full)
   add_test(NAME ${label} COMMAND test ! -e ${PROJECT_SOURCE_DIR}/broken-${label})
   set_tests_properties(${label} PROPERTIES LABELS ${label})
   add_custom_target(suite_${label} ALL touch built-${label})
 endforeach()
-set_property(TEST loop APPEND PROPERTY LABELS links)
-foreach(target raft_peer suite_peer suite_persistence suite_stories suite_scripted suite_links suite_embedding)
-  add_custom_target(${target})
-endforeach()
+add_custom_target(raft_peer)
+add_custom_target(suite_stories)
 """
 
 
@@ -35,6 +33,8 @@ class Scripts(unittest.TestCase):
         self.write("examples/raft_peer/demo.sh", '#!/bin/sh\necho "peers on $2"; test ! -e broken-demo\n')
         (self.tree / "examples/raft_peer/demo.sh").chmod(0o755)
         self.write("CMakeLists.txt", PROJECT)
+        for suite in "unit/cores", "simulated/stories", "library/loop":
+            self.write(f"tests/{suite}/README.md")
         uses = [{"name": "release", "configurePreset": "release"}]
         self.write("CMakePresets.json", json.dumps({
             "version": 6, "buildPresets": uses, "testPresets": uses,
@@ -66,12 +66,12 @@ class Scripts(unittest.TestCase):
             self.write(f"broken-{name}")
         output = self.call("script/test")
         self.assertIn("minutes", output.splitlines()[0])
-        self.require_count(output, "4 passed, 0 failed")
+        self.require_count(output, "5 passed, 0 failed")
 
     def test_checks_run_by_name_or_all_together(self):
         self.set_checks(one="as_test true", two="as_test false")
         self.require_count(self.call("script/test", "one"), "1 passed, 0 failed")
-        self.require_count(self.call("script/test", "--all", code=1), "6 passed, 1 failed")
+        self.require_count(self.call("script/test", "--all", code=1), "7 passed, 1 failed")
         self.assertIn("no check 'three'", self.call("script/test", "one", "three", code=2))
 
     def test_a_suite_builds_only_what_it_needs(self):
@@ -83,7 +83,7 @@ class Scripts(unittest.TestCase):
         self.require_count(self.call("script/test", "--label-regex", "^(cores|full)$"), "2 passed, 0 failed")
         self.assertEqual(built(), {"loop", "cores", "full"})
         self.call("script/test", "-LE", "loop")
-        self.assertEqual(len(built()), 5)
+        self.assertEqual(len(built()), 6)
 
     def test_the_demo_installs_nothing_for_a_typo_or_for_help(self):
         self.write("broken-setup")
@@ -99,7 +99,7 @@ class Scripts(unittest.TestCase):
             self.assertIn("usage: script/demo raft", self.call("script/demo", "raft", *words, code=2))
         self.write("broken-process")
         self.require_count(self.call("script/test", "raft"), "2 passed, 0 failed")
-        self.assertEqual([path.name for path in self.tree.glob("build/release/built-*")], ["built-cores"])
+        self.assertEqual({path.name for path in self.tree.glob("build/release/built-*")}, {"built-cores", "built-loop"})
         self.write("broken-cores")
         self.require_count(self.call("script/test", "raft", code=1), "1 passed, 1 failed")
 
@@ -109,6 +109,12 @@ class Scripts(unittest.TestCase):
         self.write("broken-cores")
         output = self.call(".ci/run", code=1)
         self.assertIn("== failed in demo of Raft: script/demo raft\n== failed in Raft in virtual time: cores", output)
+
+    def test_ci_runs_a_suite_of_the_library_again_only_if_it_has_failed(self):
+        self.set_checks(other=":")
+        self.assertEqual(len(re.findall(r"Test +#\d+: cores ", self.call(".ci/run"))), 1)
+        self.write("broken-cores")
+        self.assertEqual(len(re.findall(r"Test +#\d+: cores ", self.call(".ci/run", code=1))), 2)
 
     def test_labs_refuses_a_typo_before_it_installs(self):
         self.write("broken-setup")
@@ -131,7 +137,7 @@ class Scripts(unittest.TestCase):
         self.set_checks(fails="as_test false", crashes="kill -KILL $$", passes="as_test true")
         self.write("broken-process")
         self.write("broken-check")
-        self.require_count(self.call(".ci/run", code=1), "7 passed, 4 failed")
+        self.require_count(self.call(".ci/run", code=1), "6 passed, 4 failed")
 
     def test_ci_cuts_a_check_off_with_its_processes(self):
         os.mkfifo(self.tree / "held")
@@ -143,7 +149,7 @@ class Scripts(unittest.TestCase):
             if "== endless" in output and select.select([held], [], [], 10)[0]:
                 break
         self.assertIn("skipped: endless, which was cut off\n== skipped: late, for which no time was left", output)
-        self.require_count(output, "8 passed, 0 failed")
+        self.require_count(output, "7 passed, 0 failed")
         self.assertEqual(os.read(held, 1), b"")  # This raises while a writer is left.
 
     def test_a_failure_before_the_cut_counts(self):
@@ -155,7 +161,7 @@ class Scripts(unittest.TestCase):
             if ": endless" in (output := self.call(".ci/run", code=None, CI_SECONDS=str(seconds))):
                 break
         self.assertIn("slow, which was cut off\n== failed in slow: full", output)
-        self.require_count(output, "8 passed, 1 failed")
+        self.require_count(output, "7 passed, 1 failed")
 
     def test_each_commit_begins_with_another_check(self):
         self.set_checks(a=":", b=":", c=":")
@@ -170,7 +176,7 @@ class Scripts(unittest.TestCase):
         for seconds in "0", "4200":
             output = self.call(".ci/run", code=1, CI_SECONDS=seconds)
             self.assertIn("== failed in redis-7.2", output)
-            self.require_count(output, "8 passed, 1 failed")
+            self.require_count(output, "7 passed, 1 failed")
 
     def test_the_comparison_is_skipped_only_without_micromamba(self):
         programs = self.tree / "bin"

@@ -146,7 +146,7 @@ ln -s "$DPKG_ROOT"/lib/systemd/system/*.service etc/systemd/system/getty.target.
     def test_raft_gets_no_package_of_the_server(self):
         for choice in "--raft", "--raft-test":
             self.install("script/setup", choice)
-        self.assertNotRegex((self.dir / "calls").read_text(), "redis|lua|boost|cli11|toml|chromium|npm|python")
+        self.assertNotRegex((self.dir / "calls").read_text(), "redis|lua|cli11|toml|chromium|npm|python3-")
 
 
 class Build(Case):
@@ -156,7 +156,7 @@ class Build(Case):
                 if " -c " in line}
 
     def test_raft_builds_without_the_program_and_shares_its_objects(self):
-        suites = re.search(r"of_raft=\((.*?)\)", (ROOT / "script/testing/checks.sh").read_text())[1].split()
+        suites = [each.name for part in ("unit", "simulated", "library") for each in ROOT.glob(f"tests/{part}/*/")]
         targets = ["raft_peer", *(f"suite_{each}" for each in suites)]
 
         def units():
@@ -164,14 +164,22 @@ class Build(Case):
 
         def hidden(value):
             return [f"-DCMAKE_DISABLE_FIND_PACKAGE_{each}={value}"
-                    for each in ("Boost", "CLI11", "tomlplusplus", "LUA51", "SQLite3")]
+                    for each in ("CLI11", "tomlplusplus", "LUA51", "SQLite3")]
 
         raft = self.compiles("-DTROUPE_PROGRAM=OFF", "-DTROUPE_TESTS=raft", *hidden("ON"), targets=targets)
         raft_units = units()
-        self.assertEqual([each for each in (*raft, *raft_units.values()) if f"{ROOT}/app/" in each], [])
+        of_app = {name for each in (*raft, *raft_units.values()) for name in re.findall(f"{ROOT}/app/(\\w+)", each)}
+        self.assertEqual(of_app, {"health", "http"})  # These are troupe::http.
         whole = self.compiles(*hidden("OFF"), targets=["troupe", *targets])
-        self.assertEqual([each.split("/")[-1] for each in raft - whole], ["durable_peer_test.cpp"])
+        self.assertEqual(raft - whole, set())
         self.assertEqual(dict(raft_units.items() - units().items()), {})
+
+    def test_the_demo_of_raft_builds_no_shards_groups_or_remote_clients(self):
+        lines = self.compiles("-DTROUPE_PROGRAM=OFF", targets=["raft_peer"])
+        units = [self.dir / "build" / each.split()[-1] for each in lines]
+        folders = set(re.findall(f"{ROOT}/actors/(\\w+)/", "".join(each.read_text() for each in units)))
+        self.assertIn("replicator", folders)
+        self.assertEqual(folders & {"shards", "groups", "connect"}, set())
 
     def test_without_the_program_no_package_for_tests_is_needed(self):
         hidden = [f"-DCMAKE_DISABLE_FIND_PACKAGE_{each}=ON" for each in ("doctest", "nlohmann_json")]

@@ -31,3 +31,8 @@ def free_ports_in_a_row(count):
 
 def free_port():
     return free_ports_in_a_row(1)
+
+
+def reserve_demo_ports():
+    """Waits until no other test lets `troupe demo` pick ports."""
+    fcntl.lockf(PORT_LOCKS, fcntl.LOCK_EX, 1, 0)

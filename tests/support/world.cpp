@@ -1,4 +1,4 @@
-#include "tests/library/embedding/world.hpp"
+#include "tests/support/world.hpp"
 
 #include "tests/support/free_ports.hpp"
 #include "troupe/logging.hpp"

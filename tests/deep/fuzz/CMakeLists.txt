@@ -49,7 +49,6 @@ troupe_fuzz(resp_parser -max_len=2048 ${words})
 troupe_fuzz(conversation -max_len=1024 ${words})
 troupe_fuzz(transcript -max_len=1024 ${words})
 troupe_fuzz(tls -max_len=2048 ${words})
-target_sources(fuzz_tls PRIVATE ${PROJECT_SOURCE_DIR}/actors/tls/authority.cpp)
 troupe_fuzz(reply -max_len=2048 ${words})
 # Strings grow up to 16 MiB, and by half as much again where more is expected.
 troupe_fuzz(store -max_len=2048 -malloc_limit_mb=64 -dict=${CMAKE_CURRENT_SOURCE_DIR}/store.dict)

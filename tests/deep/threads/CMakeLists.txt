@@ -11,10 +11,10 @@ target_include_directories(troupe_for_threads PUBLIC ${PROJECT_SOURCE_DIR} ${PRO
 target_link_libraries(troupe_for_threads PUBLIC ISAL::isal)
 
 set(tests ${PROJECT_SOURCE_DIR}/tests)
-add_executable(threads_tests ${tests}/support/main.cpp ${tests}/persistence/snapshot_test.cpp
-               ${tests}/persistence/conformance_test.cpp ${tests}/persistence/conformance_paper_store.cpp
-               ${tests}/app/kv/kv_trie_tests.cpp ${tests}/app/kv/sequence_tests.cpp ${tests}/app/kv/shared_value_tests.cpp
-               ${tests}/loop/stand_in_test.cpp)
+add_executable(threads_tests ${tests}/support/main.cpp ${tests}/unit/persistence/snapshot_test.cpp
+               ${tests}/unit/persistence/conformance_test.cpp ${tests}/unit/persistence/conformance_paper_store.cpp
+               ${tests}/server/app/kv/kv_trie_tests.cpp ${tests}/server/app/kv/sequence_tests.cpp ${tests}/server/app/kv/shared_value_tests.cpp
+               ${tests}/library/loop/stand_in_test.cpp)
 target_link_libraries(threads_tests PRIVATE troupe_for_threads doctest::doctest)
 target_precompile_headers(threads_tests PRIVATE <doctest/doctest.h> <filesystem> <functional> <map> <random> <vector>)
 troupe_unity_by_folder(troupe_for_threads)

@@ -2,11 +2,9 @@
 #include "tests/library/embedding/durable_hosts.hpp"
 #include "troupe/logging.hpp"
 
-#ifndef TROUPE_WITHOUT_APP // app/ serves HTTP and makes certificates.
 #include "tests/support/certificates.hpp"
 #include "tests/support/http_get.hpp"
 #include "troupe/http.hpp"
-#endif
 
 #include <caf/io/middleman.hpp>
 #include <spdlog/sinks/ringbuffer_sink.h>
@@ -272,7 +270,6 @@ TEST_CASE_FIXTURE(hosts<3>, "Make: start answers no_leader until the founders ha
   CHECK(ends->mailbox().empty());
 }
 
-#ifndef TROUPE_WITHOUT_APP
 TEST_CASE_FIXTURE(hosts<2>, "Make: an orderly stop frees the directory and the ports, and calls no on_end") {
   const auto http_address = free_addresses(1).front();
   configs[0].http = serve_http(http_address);
@@ -301,7 +298,6 @@ TEST_CASE_FIXTURE(hosts<2>, "Make: an orderly stop frees the directory and the p
   owners.clear();
   CHECK(reported_end({}).empty());
 }
-#endif
 
 TEST_CASE_FIXTURE(hosts<1>, "Make: a service that quits stops its peer, and one that throws calls on_end") {
   for (const bool throws : {false, true}) {
@@ -341,7 +337,6 @@ TEST_CASE_FIXTURE(hosts<1>, "Make refuses leases, bad tickets and wrong director
   check_refused("belongs to node 1");
 }
 
-#ifndef TROUPE_WITHOUT_APP
 TEST_CASE_FIXTURE(hosts<2>, "Make: peers link over TLS, reload their certificates, and reconnect") {
   const testing::test_authority ca;
   const std::vector own{ca.node(1), ca.node(2)};
@@ -361,7 +356,6 @@ TEST_CASE_FIXTURE(hosts<2>, "Make: peers link over TLS, reload their certificate
   const auto second = submit_to_leader("b");
   CHECK(next(1) == at(second, "b"));
 }
-#endif
 
 TEST_CASE_FIXTURE(hosts<1>, "Make: a remote handle logs an error that names the call across hosts") {
   struct networked_config : quiet_config {

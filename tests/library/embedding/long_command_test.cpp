@@ -1,5 +1,5 @@
 // A state machine that computes for longer than an election timeout.
-#include "tests/library/embedding/world.hpp"
+#include "tests/support/world.hpp"
 #include "troupe/node.hpp"
 
 #include <algorithm>

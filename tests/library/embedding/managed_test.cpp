@@ -1,5 +1,5 @@
 // The managed interface: whole durable nodes in this process.
-#include "tests/library/embedding/world.hpp"
+#include "tests/support/world.hpp"
 #include "troupe/node.hpp"
 #include "troupe/node_port.hpp"
 

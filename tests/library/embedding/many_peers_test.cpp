@@ -1,5 +1,5 @@
 // N5: a thousand peers made at once in one process, on real disks.
-#include "tests/library/embedding/world.hpp"
+#include "tests/support/world.hpp"
 #include "tests/support/caf_versions.hpp"
 #include "troupe/durable_log.hpp"
 #include "troupe/peer.hpp"

@@ -1,4 +1,4 @@
-#include "tests/library/embedding/world.hpp"
+#include "tests/support/world.hpp"
 #include "tests/support/certificates.hpp"
 #include "troupe/node.hpp"
 

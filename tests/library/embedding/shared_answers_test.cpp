@@ -1,5 +1,5 @@
 // A state machine that shares large bytes with its answers.
-#include "tests/library/embedding/world.hpp"
+#include "tests/support/world.hpp"
 #include "troupe/node.hpp"
 
 #include <memory>

@@ -1,5 +1,5 @@
 // Many commands in one call, with and without shards.
-#include "tests/library/embedding/world.hpp"
+#include "tests/support/world.hpp"
 #include "troupe/shards.hpp"
 
 #include <algorithm>

@@ -2,7 +2,7 @@
 /// Three bare peers in an actor system of the test's, that speak with each other directly.
 #pragma once
 
-#include "tests/library/embedding/world.hpp"
+#include "tests/support/world.hpp"
 #include "troupe/durable_log.hpp"
 #include "troupe/peer.hpp"
 

@@ -1,6 +1,6 @@
 // Whole nodes raise the feature level: as an embedding program does, and as the server does with `running_node`.
 #include "actors/running_node.hpp"
-#include "tests/library/embedding/world.hpp"
+#include "tests/support/world.hpp"
 
 #include <fstream>
 #include <random>

@@ -2,116 +2,26 @@
 
 usage: groups_test.py BIN [--bench COUNT... | TEST...]
 """
-import json
 import os
 import pathlib
-import re
-import select
 import shutil
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 import unittest
-import urllib.request
 
-from ports import free_port, free_ports_in_a_row
+from group_hosts import BIN, Cluster
+from ports import free_ports_in_a_row
+from processes import PATIENCE, wait_for
 
-BIN = pathlib.Path(sys.argv.pop(1)).resolve()
 TOP = pathlib.Path(__file__).resolve().parents[3]
-PATIENCE = 180
-
-
-def wait_for(condition, about, pause=0.05):
-    deadline = time.monotonic() + PATIENCE
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"waited in vain for {about}"
-        time.sleep(pause)
-    return result
-
-
-class Host:
-    def __init__(self, case, number, **environment):
-        self.child = subprocess.Popen([BIN / "group_hosts", str(number), f"data-{number}", *case.addresses[:3]],
-                                      stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0, cwd=case.folder,
-                                      env={**os.environ, **case.environment, **environment})
-        case.addCleanup(self.kill)
-
-    def kill(self):
-        with self.child:
-            self.child.kill()
-
-    def send(self, line):
-        self.child.stdin.write(line.encode() + b"\n")
-
-    def reply(self):
-        assert select.select([self.child.stdout], [], [], PATIENCE)[0], "there is no reply"
-        line = self.child.stdout.readline().decode().strip()
-        return self.reply() if line.startswith("***") else line  # CAF prints each exception of an actor.
-
-    def __call__(self, line):
-        self.send(line)
-        return self.reply()
-
-    def until(self, line, part):
-        """Repeats a line that is harmless to repeat, until a word of its reply begins with that part."""
-        last = []
-        try:
-            wait_for(lambda: last.append(self(line)) or re.search(rf"\b{part}", last[-1]), f"{part!r} from {line!r}")
-        except AssertionError as failure:
-            raise AssertionError(f"{failure}; the last reply was {last[-1:]}") from None
-        return last[-1]
-
-    def counts(self):
-        return dict(zip(("replicas", "running", "led", "leaderless"), map(int, self("state").split())))
-
-    def runs(self, count):
-        counts = self.counts()
-        return counts["running"] == count and counts["leaderless"] == 0
-
-    def figure(self, name):
-        lines = pathlib.Path(f"/proc/{self.child.pid}/status").read_text().splitlines()
-        return int(next(line for line in lines if line.startswith(name)).split()[1])
-
-    def descriptors(self):
-        return len(os.listdir(f"/proc/{self.child.pid}/fd"))
-
-    def seconds_of_processor(self):
-        tasks = pathlib.Path(f"/proc/{self.child.pid}/task").glob("*/schedstat")
-        return sum(int(each.read_text().split()[0]) for each in tasks) / 1e9
-
-
-class Cluster(unittest.TestCase):
-    def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.addresses = [f"127.0.0.1:{free_port()}" for _ in range(4)]
-        self.environment = {"FAST": "1"}
-        self.hosts = {}
-
-    def start(self, *numbers, **environment):
-        for number in numbers:
-            if number in self.hosts:
-                self.hosts[number].kill()
-            self.hosts[number] = Host(self, number, **environment)
-        return [self.hosts[number] for number in numbers]
-
-    def await_all(self, count):
-        wait_for(lambda: all(each.runs(count) for each in self.hosts.values()), f"{count} groups with leaders", 0.01)
 
 
 class Hosts(Cluster):
-    def create(self, host, kind, name, members="123"):
-        return host.until(f"create {kind} {name} {members}", "done ").split()[1]
-
     def start_at_leader(self, name, text):
         wait_for(lambda: any(each.child.poll() is None and each(f"at {name} start {text}") == "started"
                              for each in self.hosts.values()), "a leader")
-
-    def tool(self, *words, code=0):
-        done = subprocess.run([BIN / "troupe", *words], cwd=self.folder, capture_output=True, text=True)
-        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
-        return done.stdout + done.stderr
 
     def test_groups_of_each_interface_outlive_a_host_and_a_restart(self):
         one, two, three = self.start(1, 2, 3)
@@ -263,27 +173,6 @@ class Hosts(Cluster):
         one, = self.start(1)
         self.assertEqual(one.until("at changed get", "1"), "1")
 
-    def test_a_host_without_a_sound_list_forgets_nothing(self):
-        one, two, three = self.start(1, 2, 3)
-        self.create(one, "sum", "a", "1")
-        self.assertEqual(one("at a add 5"), "5")
-        one.kill()
-        self.tool("log", "verify", "data-1")
-        listed = self.folder / "data-1/groups/list"
-        sound = listed.read_bytes()
-        for damaged in sound.replace(b"sum", b"sun"), sound[:8200], None:
-            listed.write_bytes(damaged) if damaged else listed.unlink()
-            one, = self.start(1)
-            self.assertRegex(one.reply(), "^threw .*groups/list")
-        listed.write_bytes(bytes(100) + sound[100:])
-        one, = self.start(1)
-        self.assertEqual(one.until("at a get", "5"), "5")
-        one.kill()
-        self.assertIn("group_host", self.tool("recover", "--dry-run", "data-1", code=2))
-        server = "node", "--id", "1", "--data", "data-1", "--client", self.addresses[3]
-        server += "--peers", f"1={self.addresses[0]}"
-        self.assertIn("belongs to a group_host", self.tool(*server, code=5))
-
     def test_each_group_switches_its_version_once_its_members_have(self):
         one, two, three = self.start(1, 2, 3)
         for kind, name, members in ("sum", "all", "123"), ("sum", "pair", "12"), ("plain", "other", "123"):
@@ -306,74 +195,8 @@ class Hosts(Cluster):
         self.assertEqual(three("at other submit"), "1")
         self.assertEqual((one("at all add 1"), one("at pair add 1")), ("2", "3"))
 
-    def test_operators_see_a_host_as_one(self):
-        self.tool("cert", "init", "--dir", "certs")
-        for number in "123":
-            self.tool("cert", "node", "--id", number, "--dir", "certs")
-        self.environment["CERTIFICATES"] = "certs"
-        http = f"127.0.0.1:{free_port()}"
-        one, = self.start(1, HTTP=http)
-        two, three = self.start(2, 3)
-
-        def fetch(path):
-            with urllib.request.urlopen(f"http://{http}/{path}", timeout=PATIENCE) as page:
-                return page.read().decode()
-
-        self.create(one, "sum", "first")
-        self.await_all(1)
-        names = {line.split()[0] for line in fetch("metrics").splitlines() if "group" in line and line[0] != "#"}
-        self.assertEqual(one("create-many plain 0 90"), "done")
-        self.await_all(91)
-        metrics = dict(line.split() for line in fetch("metrics").splitlines() if "group" in line and line[0] != "#")
-        self.assertEqual((set(metrics), metrics["troupe_host_groups"]), (names, "91"))
-        self.assertGreater(one.counts()["led"], 0)
-
-        (self.folder / "secret").write_text("a long secret of the operators")
-        at = "--at", http, "--password-file", "secret"
-        self.assertIn("has handed over", self.tool("transfer", *at))
-        self.assertEqual(one.counts()["led"], 0)
-        self.assertIn("all its groups", self.tool("transfer", *at, "--to", "2", code=2))
-        self.assertIn("has no backup", self.tool("backup", *at, "file", code=1))
-        two.kill()
-        three.kill()
-        wait_for(lambda: one.counts()["leaderless"] == 91, "groups without leaders")
-        status = json.loads(fetch("status"))
-        self.assertEqual(status["hosted_groups"]["without_leader"]["count"], 91)
-        problem, = (each["text"] for each in status["problems"] if each["code"] == "group_down")
-        self.assertRegex(problem, r'^91 of 91 groups know no leader at node 1: "first"(, "g\d+"){4} and others$')
-
-    def test_a_wait_covers_a_new_disk_and_a_stopped_replica(self):
-        self.environment = {}  # With a node's quick heartbeats, 200 groups overload a busy machine.
-        https = {number: f"127.0.0.1:{free_port()}" for number in (1, 2, 3)}
-        http = https[1]
-        one, two, three = (self.start(number, HTTP=address)[0] for number, address in https.items())
-        one.until("create-many sum 0 200", "done")
-        self.await_all(200)
-        wait = "status", "--at", http, "--wait", "--timeout"
-        self.tool(*wait, f"{PATIENCE}s")
-
-        # All hosts crash while the groups take the new disk.
-        three.kill()
-        shutil.rmtree(self.folder / "data-3")
-        ticket = one.until("change replace 3", "done ").split()[1]
-        wait_for(lambda: "200 of the cluster's groups wait" in self.tool("status", "--at", http), "degraded groups")
-        three, = self.start(3, TICKET=ticket, HTTP=https[3])
-        wait_for(lambda: three.counts()["replicas"], "a first repair", 0.01)
-        for each in one, two, three:
-            each.child.kill()
-        one, two, three = (self.start(number, HTTP=address)[0] for number, address in https.items())
-        self.tool(*wait, f"{PATIENCE}s")
-        self.assertEqual({one(f"at g{i} state").split("voters ")[1] for i in range(200)}, {"1 2 3"})
-
-        number = one("at g7 drop")
-        wait_for(lambda: '1 of 200 replicas do not run at node 1: "g7"' in self.tool("status", "--at", http), "g7")
-        all_hosts = "status", "--at", ",".join([self.addresses[3], *reversed(https.values())]), "--wait", "--timeout"
-        self.tool(*all_hosts, "5s", code=1)
-        self.assertEqual(one(f"make {number} sum g7"), "made")
-        self.tool(*all_hosts, f"{PATIENCE}s")
-
     def test_a_thousand_groups_elect_after_a_start_and_after_a_death(self):
-        self.environment = {}
+        del self.variables["FAST"]
         one, two, three = self.start(1, 2, 3)
         self.create(one, "sum", "g0")
         self.await_all(1)
@@ -423,7 +246,7 @@ class Benchmark(Cluster):
         return statistics.median(times)
 
     def measure(self, count, kind):
-        self.environment = {}
+        del self.variables["FAST"]
         one, two, three = self.start(1, 2, 3)
         one.until(f"create-many {kind} 0 1", "done")
         self.await_all(1)
@@ -448,7 +271,7 @@ class Benchmark(Cluster):
         return row
 
     def rate_of_one_group(self, under_way):
-        self.environment = {}
+        del self.variables["FAST"]
         self.start(1, 2, 3)[0].until("create plain only 123", "done")
         self.await_all(1)
         return statistics.median(self.rate(under_way) for _ in range(3))

@@ -17,7 +17,8 @@ import time
 import unittest
 
 from ports import free_port
-from sums import PATIENCE, Cluster, Program, Proxy, wait_for
+from processes import PATIENCE, wait_for
+from sums import Cluster, Proxy, start_sums
 
 MIB = 1 << 20
 HELLO, HELLO_ACK = 9, 2
@@ -87,18 +88,15 @@ class Connections(Cluster):
         self.assertEqual(secure.ask("get"), "1")
 
     def test_a_host_that_still_publishes_its_actor_logs_the_upgrade_step_for_an_older_client(self):
-        log = pathlib.Path(self.folder, "log")
-        host = self.start_alone("data", self.ports[0], log=self.enterContext(log.open("w")))
-        client = Program(self, "plain", host.ask("publish"))
+        host = self.start_alone("data", self.ports[0])
+        client = start_sums(self, "plain", host.ask("publish"))
         self.assertIn("unexpected_message", client.ask("older"))
         self.assertEqual(client.ask("add 1 1"), "added")
-        wait_for(lambda: "Replace that by config.clients" in log.read_text(), "the warning")
+        wait_for(lambda: "Replace that by config.clients" in host.output(), "the warning")
 
     def test_a_client_warns_before_its_certificate_expires(self):
         self.require_tls(client_days=3)
-        log = pathlib.Path(self.folder, "log")
-        Program(self, "client", f"127.0.0.1:{free_port()}", log=self.enterContext(log.open("w")))
-        wait_for(lambda: "event=certificate_expires" in log.read_text(), "the warning")
+        self.client(free_port()).wait_for_line("event=certificate_expires")
 
     def test_a_handle_passes_over_a_host_of_another_cluster(self):
         self.start(0, 1, 2)
@@ -118,7 +116,7 @@ class Connections(Cluster):
         self.start_alone("data", self.ports[0])
         port = free_port()
         old = Proxy(self, self.ports[0], at=("127.0.0.2", port))
-        client = Program(self, "client", f"sums.test:{port}", launcher=self.name_hosts("127.0.0.2"))
+        client = start_sums(self, "client", f"sums.test:{port}", launcher=self.name_hosts("127.0.0.2"))
         self.assertEqual(client.ask("add 1 1"), "added")
         old.passes.clear()
         Proxy(self, self.ports[0], at=("127.0.0.3", port))
@@ -131,7 +129,7 @@ class Connections(Cluster):
         addresses = [f"127.0.0.{2 + i}" for i in range(3)]
         for address, target in zip(addresses, self.ports):
             Proxy(self, target, at=(address, port))
-        client = Program(self, "client", f"sums.test:{port}", launcher=self.name_hosts(*addresses))
+        client = start_sums(self, "client", f"sums.test:{port}", launcher=self.name_hosts(*addresses))
         for i in range(3):
             wait_for(lambda: client.ask("add 1 1") == "added" and self.hosts[i].ask("clients") == "1", "a connection")
 

@@ -13,7 +13,8 @@ import time
 import unittest
 
 from ports import free_port
-from sums import PATIENCE, SUMS, Cluster, Program, Proxy, wait_for
+from processes import PATIENCE, wait_for
+from sums import Cluster, Proxy, SUMS, start_sums
 
 EXITED, SILENT, RESTARTED = "1", "2", "3"
 OPTIONS = sys.argv[1:]
@@ -115,7 +116,7 @@ class Sums(Cluster):
         self.assertRegex(client.ask("add 1 1"), "needs feature level 7.*supports only feature level 6")
         self.start(0, 1, 2)
         wait_for(lambda: "is at feature level 6; set max_feature_level" in client.ask("add 1 1"), "the advice")
-        plain = Program(self, "plain", self.hosts[0].ask("publish"))
+        plain = start_sums(self, "plain", self.hosts[0].ask("publish"))
         self.assertEqual([plain.ask("add 1 1"), client.ask("get")], ["added", "1"])
         self.start(0, level=7)
         wait_for(lambda: client.ask("add 1 1") == "added", "level 7")
@@ -141,7 +142,7 @@ class Sums(Cluster):
             self.require_tls()
         self.start(0, 1, 2)
         leader = self.leader()
-        plain, handle = Program(self, "plain", self.hosts[leader].ask("publish")), self.client(self.ports[leader])
+        plain, handle = start_sums(self, "plain", self.hosts[leader].ask("publish")), self.client(self.ports[leader])
         print("under way, commands a second by remote_actor and by connect, and the ratio: medians of 7 rounds")
         for under_way, count in (1, 1500), (64, 30000), (1024, 80000):
             def rate(client):

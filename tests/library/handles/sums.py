@@ -1,58 +1,22 @@
 """Runs the hosts and clients of sums.cpp, and the proxies between them. It takes BIN from the command line."""
 import contextlib
 import itertools
-import os
 import pathlib
-import select
 import socket
 import subprocess
 import sys
-import tempfile
 import threading
 import time
-import unittest
 
 from ports import free_port
+from processes import Process, ProcessCase, wait_for
 
 BIN = pathlib.Path(sys.argv.pop(1)).resolve()
 SUMS = BIN / "sums"
-PATIENCE = 180
 
 
-def wait_for(condition, about):
-    deadline = time.monotonic() + PATIENCE
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"waited in vain for {about}"
-        time.sleep(0.05)
-    return result
-
-
-class Program:
-    def __init__(self, case, *arguments, launcher=(), log=None):
-        self.child = subprocess.Popen([*launcher, SUMS, *map(str, arguments)], stdin=subprocess.PIPE,
-                                      stdout=subprocess.PIPE, stderr=log, bufsize=0, cwd=case.folder,
-                                      env=os.environ | case.variables)
-        case.addCleanup(self.kill)
-
-    def kill(self):
-        with self.child:
-            self.child.kill()
-
-    def send(self, line):
-        self.child.stdin.write(line.encode() + b"\n")
-
-    def has_reply(self, patience=0):
-        poller = select.poll()
-        poller.register(self.child.stdout)
-        return bool(poller.poll(1000 * patience))
-
-    def reply(self):
-        assert self.has_reply(PATIENCE), "there is no reply"
-        return self.child.stdout.readline().decode().strip()
-
-    def ask(self, line):
-        self.send(line)
-        return self.reply()
+def start_sums(case, *arguments, launcher=()):
+    return Process(case, [*launcher, SUMS, *arguments], replies=True)
 
 
 class Proxy:
@@ -95,12 +59,12 @@ class Proxy:
             to.shutdown(socket.SHUT_RDWR)
 
 
-class Cluster(unittest.TestCase):
+class Cluster(ProcessCase):
     def setUp(self):
-        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+        super().setUp()
         self.links = [free_port() for _ in range(3)]
         self.ports = [free_port() for _ in range(3)]
-        self.hosts, self.variables, self.between = {}, {}, {}
+        self.hosts, self.between = {}, {}
 
     def require_tls(self, client_days=100):
         if not (BIN / "troupe").exists():
@@ -121,17 +85,17 @@ class Cluster(unittest.TestCase):
             if i in self.hosts:
                 self.hosts[i].kill()
             links = (self.between[i, j].port if (i, j) in self.between else port for j, port in enumerate(self.links))
-            self.hosts[i] = Program(self, "host", i + 1, f"{name}-{i}", f"127.0.0.1:{self.ports[i]}", level,
-                                    *(f"127.0.0.1:{port}" for port in links))
+            self.hosts[i] = start_sums(self, "host", i + 1, f"{name}-{i}", f"127.0.0.1:{self.ports[i]}", level,
+                                       *(f"127.0.0.1:{port}" for port in links))
 
-    def start_alone(self, name, port, **options):
+    def start_alone(self, name, port):
         """Returns the host of a cluster of one, once it leads."""
-        host = Program(self, "host", 1, name, f"127.0.0.1:{port}", 0, f"127.0.0.1:{free_port()}", **options)
+        host = start_sums(self, "host", 1, name, f"127.0.0.1:{port}", 0, f"127.0.0.1:{free_port()}")
         wait_for(lambda: host.ask("leads") == "1", "a leader")
         return host
 
     def client(self, *ports, launcher=()):
-        return Program(self, "client", *(f"127.0.0.1:{port}" for port in ports or self.ports), launcher=launcher)
+        return start_sums(self, "client", *(f"127.0.0.1:{port}" for port in ports or self.ports), launcher=launcher)
 
     def leader(self):
         return wait_for(lambda: [i for i, each in self.hosts.items() if each.ask("leads") == "1"], "a leader")[0]

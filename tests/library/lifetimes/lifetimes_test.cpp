@@ -1,5 +1,5 @@
 // Each owning class is made, called and destroyed on different threads, with each storage duration.
-#include "tests/library/embedding/world.hpp"
+#include "tests/support/world.hpp"
 #include "tests/support/certificates.hpp"
 
 #include <spawn.h>

@@ -2,6 +2,7 @@
 #include "actors/link/unconfirmed_calls.hpp"
 #include "tests/library/links/host.hpp"
 #include "tests/library/links/raw_end.hpp"
+#include "tests/support/free_ports.hpp"
 
 #include <doctest/doctest.h>
 
@@ -203,6 +204,26 @@ TEST_CASE("a node that waits for its disk dials the member's next disk") {
   replaced.members.at(peer_id{2}).disk = disk(22);
   caf::anon_send(one.dialers.at(peer_id{2}), members_committed{replaced});
   CHECK(there.is_dialed_within(patience));
+}
+
+TEST_CASE("a node that is moved listens at its new address, and one that is replaced leaves that to its successor") {
+  for (const bool is_replaced : {false, true}) {
+    auto options = options_of(1);
+    options.me = with_members(options.me, 1, {"127.0.0.1", 2});
+    host one{options};
+    one.open({});
+    const auto port = free_port();
+    auto next = with_members(options.me, 2, {"127.0.0.1", 2}).members;
+    auto& own = next.members.at(peer_id{1});
+    if (is_replaced) {
+      next.removed.push_back({peer_id{1}, own.disk, own.address});
+      own = {.since = 2, .ticket_hash = "of a ticket"};
+    }
+    own.address = to_string(endpoint{"127.0.0.1", port});
+    one.local->request(one.door.acceptor, patience, members_committed{next})
+        .receive([] {}, [](const caf::error&) { FAIL("the acceptor does not reply"); });
+    CHECK(is_free_port(port) == is_replaced);
+  }
 }
 
 TEST_CASE("a pause for a slow disk is no sign of a clone, and calls that go on are") {

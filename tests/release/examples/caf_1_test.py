@@ -4,64 +4,35 @@ usage: caf_1_test.py FOLDER-OF-1.1 FOLDER-OF-0.17 [UNITTEST-OPTION...]
 """
 import contextlib
 import json
-import os
 import pathlib
 import subprocess
 import sys
-import tempfile
 import time
 import unittest
 from http.client import HTTPConnection
 
 from ports import free_port
+from processes import PATIENCE, Process, ProcessCase, wait_for
 
 NEW, OLD = (pathlib.Path(each) for each in sys.argv[1:3])
-PATIENCE = 180
 SECRET = "the tests' admin secret"
 TRAILING_ENTRIES = 10_000  # A follower that lacks more than these needs a snapshot.
 
 
-def wait_for(condition, about):
-    deadline = time.monotonic() + PATIENCE
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"waited in vain for {about}"
-        time.sleep(0.05)
-    return result
+def start(case, *words, **variables):
+    return Process(case, words, replies=True, **variables)
 
 
-class Program:
-    """A process that replies to each line with one line."""
-
-    def __init__(self, case, *words, **variables):
-        self.errors = case.enterContext(tempfile.NamedTemporaryFile("r"))
-        with open(self.errors.name, "a") as errors:
-            self.child = case.enterContext(subprocess.Popen(
-                [str(each) for each in words], env=os.environ | variables, text=True, stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE, stderr=errors))
-        case.addCleanup(self.kill)
-
-    def ask(self, line):
-        print(line, file=self.child.stdin, flush=True)
-        return self.child.stdout.readline().strip()
-
-    def log(self):
-        return pathlib.Path(self.errors.name).read_text()
-
-    def kill(self):
-        self.child.kill()
-        self.child.wait()
-
-
-class Builds(unittest.TestCase):
+class Builds(ProcessCase):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        super().setUp()
         self.links = [f"127.0.0.1:{free_port()}" for _ in range(3)]
         self.ports, self.admins = ([free_port() for _ in range(3)] for _ in range(2))
         self.servers, self.builds = {}, {}
 
     def require(self, *names):
         if not all((build / name).exists() for name in names for build in (OLD, NEW)):
-            self.skipTest(f"this test needs both builds of {' and '.join(names)}; the locks need libboost-dev")
+            self.skipTest(f"this test needs both builds of {' and '.join(names)}")
         for name in names:
             self.assertIn("libcaf_core.so.0.17", subprocess.check_output(["ldd", OLD / name], text=True))
 
@@ -70,22 +41,22 @@ class Builds(unittest.TestCase):
 
     def stop(self, i):
         if server := self.servers.pop(i, None):
-            self.assertIsNone(server.child.poll(), server.log())
+            self.assertIsNone(server.child.poll(), server.output())
             server.kill()
-            self.assertNotIn("[error]", server.log())
+            self.assertNotIn("[error]", server.output())
 
     def await_snapshot(self, i):
-        wait_for(lambda: "event=snapshot_installed" in self.servers[i].log(), "a snapshot from the other build")
+        wait_for(lambda: "event=snapshot_installed" in self.servers[i].output(), "a snapshot from the other build")
 
     def start_locks(self, i, build, name="data"):
         self.stop(i)
-        self.keep(i, build, Program(self, build / "lock_server", i + 1, self.folder / f"{name}-{i}", "127.0.0.1",
-                                    self.ports[i], *self.links, LOCKS_HTTP=f"127.0.0.1:{self.admins[i]}",
-                                    LOCKS_ADMIN_SECRET=SECRET, LOCKS_LOG="1"))
+        self.keep(i, build, start(self, build / "lock_server", i + 1, self.folder / f"{name}-{i}", "127.0.0.1",
+                                  self.ports[i], *self.links, LOCKS_HTTP=f"127.0.0.1:{self.admins[i]}",
+                                  LOCKS_ADMIN_SECRET=SECRET, LOCKS_LOG="1"))
 
     def lock_client(self, i, owner):
         """A remote client needs its host's version of CAF."""
-        return Program(self, self.builds[i] / "lock_client", owner, "127.0.0.1", self.ports[i])
+        return start(self, self.builds[i] / "lock_client", owner, "127.0.0.1", self.ports[i])
 
     def admin(self, i, call):
         """Makes a call of `troupe`, which these builds may lack. Returns the body, or nothing after a failure."""
@@ -161,11 +132,11 @@ class Builds(unittest.TestCase):
 
     def start_store(self, i, build):
         self.stop(i)
-        self.keep(i, build, Program(self, build / "kv_server", i + 1, self.folder / str(i), self.ports[i], *self.links,
-                                    KV_LOG="1"))
+        self.keep(i, build, start(self, build / "kv_server", i + 1, self.folder / str(i), self.ports[i], *self.links,
+                                  KV_LOG="1"))
 
     def store_client(self, *nodes):
-        return Program(self, self.builds[nodes[0]] / "kv_client", *(self.ports[i] for i in nodes))
+        return start(self, self.builds[nodes[0]] / "kv_client", *(self.ports[i] for i in nodes))
 
     def move_store(self, first, second):
         self.require("kv_server", "kv_client")
@@ -179,7 +150,8 @@ class Builds(unittest.TestCase):
         writer, large = self.store_client(leader, other), "x" * 400_000
         for number in range(12):
             self.assertEqual(writer.ask(f"put {number} {large}"), "OK")
-        wait_for(lambda: all("event=snapshot index=" in self.servers[i].log() for i in (leader, other)), "shorter logs")
+        for i in leader, other:
+            self.servers[i].wait_for_line("event=snapshot index=")
         self.start_store(late, second)
         self.await_snapshot(late)
         self.assertEqual(writer.ask("append name Lovelace"), "OK")
@@ -209,7 +181,7 @@ class Builds(unittest.TestCase):
 
     def test_its_own_example_keeps_a_balance_and_an_error_code(self):
         for amounts, replies in ([5, -7, 0], ["5", "overdrawn", "5"]), ([-2], ["3"]):
-            account = Program(self, NEW / "caf_1_account", 1, self.folder / "account", self.links[0])
+            account = start(self, NEW / "caf_1_account", 1, self.folder / "account", self.links[0])
             self.assertEqual([account.ask(each) for each in amounts], replies)
             account.kill()
 

@@ -34,7 +34,7 @@ for package in doctest CLI11 tomlplusplus nlohmann_json Boost; do
 done
 rm -f "$build/counter"
 cmake --fresh -S "$(dirname "$0")/embedding" -B "$build" -DEXAMPLES="$source/examples" "$from" "${absent[@]}" "$@"
-cmake --build "$build" --parallel "$("$(dirname "$0")/../../script/build" --jobs)"
+cmake --build "$build" --parallel "$("$(dirname "$0")/../../../script/build" --jobs)"
 
 [ -x "$build/counter" ] || fail "the program is not where its own project puts it"
 others=$(find "$build" -name '*stage*.a' -o -name '*_tests' -o -name troupe -type f)

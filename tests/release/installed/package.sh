@@ -5,7 +5,7 @@
 set -euo pipefail
 build=$1 scratch=$2 compiler=$3 flags=$4
 here=$(cd "$(dirname "$0")" && pwd)
-examples=$here/../../examples
+examples=$here/../../../examples
 machine=$scratch/machine
 node=
 trap '[ -z "$node" ] || kill -9 "$node" 2>/dev/null || true' EXIT

@@ -1,6 +1,6 @@
 function(troupe_manual_test class name)
   add_test(NAME "manual: ${name}" COMMAND ${CMAKE_COMMAND} -E env TROUPE_PROGRAM=$<TARGET_FILE:troupe>
-           PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/server/migration /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/manual_test.py ${class})
+           ${python} ${CMAKE_CURRENT_SOURCE_DIR}/manual_test.py ${class})
   set_tests_properties("manual: ${name}" PROPERTIES TIMEOUT 900 LABELS manual)
 endfunction()
 

@@ -1,6 +1,5 @@
-# Debian's Python has the modules that script/setup installs, even if another comes first in PATH.
 function(troupe_packaging_test file name)
-  add_test(NAME "packaging: ${name}" COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} $<TARGET_FILE:troupe>)
+  add_test(NAME "packaging: ${name}" COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${file} $<TARGET_FILE:troupe>)
   set_tests_properties("packaging: ${name}" PROPERTIES TIMEOUT 900 LABELS packaging
                        SKIP_REGULAR_EXPRESSION "skipped: this test needs")
 endfunction()

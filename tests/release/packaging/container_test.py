@@ -10,7 +10,8 @@ from pathlib import Path
 
 import redis
 
-from support import PROGRAM, Case, enter_namespaces, main, run, until
+from processes import wait_for
+from support import PROGRAM, Case, enter_namespaces, main, run
 
 NODE = ["node", "--id=1", "--peers=1=127.0.0.1:7100", "--client=0.0.0.0:6379", "--insecure", "--segment-size=1MiB"]
 STATUS = [PROGRAM, "status", "--at=127.0.0.1:6379"]
@@ -68,7 +69,7 @@ class Container(Case):
         for journal, form, prefix in ("log", "text", "<4>time="), ("log", "json", "<4>{"), ("other", "text", "time="):
             client = self.start("--log-format", form, "--log-level=warning", journal=journal)
             client.eval("redis.log(redis.LOG_WARNING, 'attention')", 0)
-            line = until(lambda: re.search(".*attention", self.log.read_text()), self.log.read_text)[0]
+            line = wait_for(lambda: re.search(".*attention", self.log.read_text()), self.log.read_text)[0]
             self.assertTrue(line.startswith(prefix), line)
             self.node.kill()
             self.node.wait()
@@ -109,11 +110,11 @@ class Container(Case):
         stalled("deaf", "GET big\r\nQUIT")
         stalled("dismissed", "GET big\r\n*x")
         stalled("served", "QUIT")
-        until(lambda: not names() & {"dismissed", "served"}, names)
+        wait_for(lambda: not names() & {"dismissed", "served"}, names)
         self.assertEqual(names(), {"slow", "deaf"})
         self.assertTrue(slow.makefile("rb").read() == b"+OK\r\n$2000000\r\n" + value + b"\r\n+OK\r\n")
         client.config_set("timeout", 3)
-        until(lambda: not names(), names)
+        wait_for(lambda: not names(), names)
 
     def test_full_sockets_are_closed_when_they_fill_the_cgroup(self):
         if "0::" not in Path("/proc/self/cgroup").read_text():
@@ -128,7 +129,7 @@ class Container(Case):
         self.stall_subscribers(800)
         for _ in range(30):
             client.publish("news", "m" * 4000)
-        until(lambda: sum(queued_bytes()) > 80 << 20, self.log.read_text)
+        wait_for(lambda: sum(queued_bytes()) > 80 << 20, self.log.read_text)
 
         def fits():
             total = sum(queued_bytes())
@@ -136,8 +137,8 @@ class Container(Case):
             (cgroup / "next").replace(cgroup / "memory.stat")
             return total < 70 << 20
 
-        until(fits, self.log.read_text)
-        until(lambda: "its socket is full" in self.log.read_text(), self.log.read_text)
+        wait_for(fits, self.log.read_text)
+        wait_for(lambda: "its socket is full" in self.log.read_text(), self.log.read_text)
         self.assertEqual(client.client_id(), identity)
 
 

@@ -10,7 +10,8 @@ from pathlib import Path
 
 import redis
 
-from support import PROGRAM, TOP, Case, blocks, enter_namespaces, main, run, until
+from processes import wait_for
+from support import PROGRAM, TOP, Case, blocks, enter_namespaces, main, run
 
 COMMAND = json.loads(re.findall(r"^CMD (.*)", (TOP / "packaging/Dockerfile").read_text(), re.MULTILINE)[0])
 # Stands in for a kernel without IPv6.
@@ -47,7 +48,7 @@ class Image(Case):
 
     def serve(self, command=COMMAND, port=6379, **variables):
         self.node = self.start(command, **variables)
-        until(lambda: "ready id=" in self.log.read_text() or self.node.poll() is not None, self.log.read_text)
+        wait_for(lambda: "ready id=" in self.log.read_text() or self.node.poll() is not None, self.log.read_text)
         self.assertIsNone(self.node.poll(), self.log.read_text())
         self.tool("status", "--wait", "--timeout=120s", port=port)
         return self.enterContext(redis.Redis("127.0.0.1", port, password="secret"))
@@ -131,8 +132,8 @@ class Image(Case):
             ticket = (self.dir / "2.ticket").rename(self.dir / f"ticket-{number}")
             self.assertEqual(ticket.stat().st_mode & 0o777, 0o600)
             start(number, f"troupe-{number}", TICKET=ticket, DATA=self.dir / str(number), CLIENT=f"[::]:700{number}")
-        until(lambda: self.follow("troupe member list --at=127.0.0.1:6379", **first).count("voter") == 3,
-              self.log.read_text)
+        wait_for(lambda: self.follow("troupe member list --at=127.0.0.1:6379", **first).count("voter") == 3,
+                 self.log.read_text)
         third = redis.Redis("127.0.0.1", 7003, password="secret", ssl=True, ssl_ca_certs=first["TLS_CA"])
         self.assertEqual(self.enterContext(third).get("order"), b"paid")
 

@@ -15,7 +15,8 @@ import redis
 import yaml
 
 from pods import Pod, shell, write_secret
-from support import PROGRAM, TOP, Case, blocks, enter_namespaces, json_lines, main, run, until
+from processes import wait_for
+from support import PROGRAM, TOP, Case, blocks, enter_namespaces, json_lines, main, run
 
 MANIFEST = list(yaml.safe_load_all((TOP / "packaging/kubernetes/troupe.yaml").read_text()))
 SHARDED = list(yaml.safe_load_all((TOP / "packaging/kubernetes/troupe-sharded.yaml").read_text()))
@@ -73,8 +74,8 @@ class StatefulSet(Case):
                 pod.restart_if_ended(IMAGE)
             return condition()
 
-        return until(checked, lambda: "".join(f"\n{each.name}:\n{each.log.read_text()[-3000:]}"
-                                              for each in self.pods.values()))
+        return wait_for(checked, lambda: "".join(f"\n{each.name}:\n{each.log.read_text()[-3000:]}"
+                                                 for each in self.pods.values()))
 
     def await_event(self, pod, event, words=""):
         return self.until(lambda: [each for each in json_lines(pod.log)

@@ -7,7 +7,8 @@ import select
 import subprocess
 import sys
 
-from support import PROGRAM, TOP, Case, main, run, until
+from processes import wait_for
+from support import PROGRAM, TOP, Case, main, run
 
 # A command line, and the one word that completes it. The directory has only `a-file` and `a-folder`.
 COMPLETED = {
@@ -86,7 +87,7 @@ class Manuals(Case):
 
             typed.unlink(missing_ok=True)
             os.write(terminal, keys.encode())
-            return until(lines, screen.decode)
+            return wait_for(lines, screen.decode)
 
         type_and_await(f"fpath+={self.share}/zsh/vendor-completions; autoload compinit; compinit -uD; "
                        f"troupe() {{ echo $@ >{typed} }}; troupe ready\n")

@@ -9,7 +9,8 @@ import subprocess
 
 import redis
 
-from support import PROGRAM, Case, json_lines, main, run, until
+from processes import wait_for
+from support import PROGRAM, Case, json_lines, main, run
 
 
 class NodeCase(Case):
@@ -43,7 +44,7 @@ class NodeCase(Case):
             lines = [each for each in json_lines(self.log) if fields.items() <= each.items()]
             return len(lines) >= count and lines
 
-        return until(found, lambda: f"no line with {fields} in:\n{self.log.read_text()}")
+        return wait_for(found, lambda: f"no line with {fields} in:\n{self.log.read_text()}")
 
     def client(self, **options):
         client = self.enterContext(redis.Redis(**(options or {"port": self.port, "host": "127.0.0.1"})))
@@ -54,7 +55,7 @@ class NodeCase(Case):
             except redis.ResponseError:
                 return False
 
-        until(serves, self.log.read_text)
+        wait_for(serves, self.log.read_text)
         return client
 
 
@@ -114,8 +115,8 @@ class UnixSocket(NodeCase):
                 server.terminate()
         self.start("--unix-socket", self.path, "--unix-socket-mode", "0660", umask=0o077)
         self.client().connection_pool.disconnect()
-        until(lambda: len(shown()[1]) == 2, lambda: "the TCP client is still listed")
-        until(lambda: shown() == expected, lambda: f"{shown()} is not {expected}")
+        wait_for(lambda: len(shown()[1]) == 2, lambda: "the TCP client is still listed")
+        wait_for(lambda: shown() == expected, lambda: f"{shown()} is not {expected}")
 
     def test_large_values_pass_with_each_kind_of_io(self):
         value = os.urandom(3 << 20)
@@ -182,7 +183,7 @@ class Certificates(NodeCase):
         self.assertEqual(served(), old)
         shutil.copyfile(self.dir / "new.key", self.dir / "used.key")
         self.await_lines(event="certificates_reloaded")
-        until(lambda: served() == new, self.log.read_text)
+        wait_for(lambda: served() == new, self.log.read_text)
 
 
 main()

@@ -5,7 +5,6 @@ No container runs, so this script reports the pods' readiness. `script/soak kube
 import json
 import pathlib
 import secrets
-import socket
 import ssl
 import subprocess
 import sys
@@ -14,15 +13,13 @@ import time
 import unittest
 import urllib.request
 
+from ports import free_port
+from processes import wait_for
+
 TOP = pathlib.Path(__file__).resolve().parents[3]
 MANIFEST = (TOP / "packaging/kubernetes/troupe.yaml").read_text()
 LAST_RELEASE = "c001f402"
 PROGRAMS = pathlib.Path(sys.argv.pop(1)).resolve()
-
-
-def unused_port():
-    with socket.create_server(("127.0.0.1", 0)) as probe:
-        return probe.getsockname()[1]
 
 
 class RollingUpdate(unittest.TestCase):
@@ -31,7 +28,7 @@ class RollingUpdate(unittest.TestCase):
         self.addCleanup(scratch.cleanup)
         self.folder = pathlib.Path(scratch.name)
         self.token = secrets.token_hex(16)
-        store, peers, port = f"http://127.0.0.1:{unused_port()}", f"http://127.0.0.1:{unused_port()}", unused_port()
+        store, peers, port = f"http://127.0.0.1:{free_port()}", f"http://127.0.0.1:{free_port()}", free_port()
         self.server = f"https://127.0.0.1:{port}"
         subprocess.run(["openssl", "genrsa", "-out", self.folder / "key", "2048"], check=True, capture_output=True)
         self.add_user("admin", "admin", self.token)
@@ -44,7 +41,7 @@ class RollingUpdate(unittest.TestCase):
                    "--token-auth-file=tokens", "--service-account-key-file=key",
                    "--service-account-signing-key-file=key", "--service-account-issuer=https://localhost",
                    "--service-cluster-ip-range=127.200.0.0/24", "--disable-admission-plugins=ServiceAccount")
-        self.until("the API server", lambda: self.api(""))
+        wait_for(lambda: self.api(""), "the API server", 0.2)
         self.start("kube-controller-manager", "--kubeconfig=controller", "--controllers=statefulset",
                    "--secure-port=0", "--leader-elect=false")
         self.kubectl("label", "namespace", "default", "pod-security.kubernetes.io/enforce=restricted")
@@ -64,13 +61,6 @@ class RollingUpdate(unittest.TestCase):
             child = subprocess.Popen([PROGRAMS / program, *flags], stdout=log, stderr=log, cwd=self.folder)
         self.addCleanup(child.wait)
         self.addCleanup(child.kill)
-
-    def until(self, about, condition):
-        deadline = time.monotonic() + 180
-        while not (result := condition()):
-            self.assertLess(time.monotonic(), deadline, f"waited in vain for {about}")
-            time.sleep(0.2)
-        return result
 
     def api(self, path, method="GET", body=None):
         """Returns the reply about the namespace `default`, or None at any failure."""
@@ -97,8 +87,8 @@ class RollingUpdate(unittest.TestCase):
 
     def await_new(self, numbers, before):
         """Waits until those pods are replaced, and checks that no other is. Returns the uids."""
-        self.until(f"new pods {numbers}",
-                   lambda: all(self.uids()[each] not in (None, before[each]) for each in numbers))
+        wait_for(lambda: all(self.uids()[each] not in (None, before[each]) for each in numbers),
+                 f"new pods {numbers}", 0.2)
         now = self.uids()
         self.assertEqual([each for each in range(3) if now[each] != before[each]], numbers)
         return now
@@ -114,8 +104,8 @@ class RollingUpdate(unittest.TestCase):
         self.kubectl("patch", "statefulset/troupe", "-p", json.dumps(change))
 
     def await_ready_count(self, count):
-        self.until(f"{count} ready pods", lambda: int(
-            self.kubectl("get", "statefulset/troupe", "-o", "jsonpath={.status.readyReplicas}") or 0) == count)
+        get = "get", "statefulset/troupe", "-o", "jsonpath={.status.readyReplicas}"
+        wait_for(lambda: int(self.kubectl(*get) or 0) == count, f"{count} ready pods", 0.2)
 
     def is_refused(self, number):
         """Asks whether the controller would be refused the pod's deletion."""
@@ -131,7 +121,7 @@ class RollingUpdate(unittest.TestCase):
 
         before = refusals()
         self.kubectl("annotate", "--overwrite", "statefulset/troupe", f"poke={time.time()}")
-        self.until("a refusal", lambda: refusals() > before or self.uids() != uids)
+        wait_for(lambda: refusals() > before or self.uids() != uids, "a refusal", 0.2)
         self.assertEqual(self.uids(), uids)
 
     def test_an_update_stops_no_second_pod(self):
@@ -142,7 +132,7 @@ class RollingUpdate(unittest.TestCase):
         self.set_ready([0, 1, 2])
         self.kubectl("apply", "-f", "-", manifest=MANIFEST)
         uids = self.await_new([2], uids)
-        self.until("the policy", lambda: self.is_refused(1))
+        wait_for(lambda: self.is_refused(1), "the policy", 0.2)
         for number in 1, 0:
             self.set_ready([number + 1])
             uids = self.await_new([number], uids)
@@ -151,7 +141,7 @@ class RollingUpdate(unittest.TestCase):
         # With this partition the controller deletes nothing, so the check can wait until the policy is in force.
         self.set_partition(3)
         self.kubectl("set", "image", "statefulset/troupe", "troupe=troupe:next")
-        self.until("the policy", lambda: self.is_refused(2))
+        wait_for(lambda: self.is_refused(2), "the policy", 0.2)
         self.set_partition(0)
         self.require_refusal(2, uids)
 
@@ -192,20 +182,20 @@ class RollingUpdate(unittest.TestCase):
         # The set shrinks to nothing, and everything is deleted.
         self.set_ready([0, 1, 2])
         self.kubectl("scale", "statefulset/troupe", "--replicas=0")
-        self.until("no pods", lambda: self.uids() == [None] * 3)
+        wait_for(lambda: self.uids() == [None] * 3, "no pods", 0.2)
         self.kubectl("scale", "statefulset/troupe", "--replicas=3")
         uids = self.await_new([0, 1, 2], uids)
         self.set_ready([1, 2])
-        self.until("the policy", lambda: self.is_refused(2))
+        wait_for(lambda: self.is_refused(2), "the policy", 0.2)
         self.kubectl("delete", "-f", "-", manifest=MANIFEST)
-        self.until("no policy", lambda: not self.is_refused(2))
+        wait_for(lambda: not self.is_refused(2), "no policy", 0.2)
         self.kubectl("delete", "pods", "--all")  # No garbage collector runs.
 
         # It founds anew: all pods start before any is ready. Its updates are guarded again.
         self.kubectl("apply", "-f", "-", manifest=MANIFEST)
         uids = self.await_new([0, 1, 2], uids)
         self.set_ready([1, 2])
-        self.until("the policy", lambda: self.is_refused(2))
+        wait_for(lambda: self.is_refused(2), "the policy", 0.2)
         self.kubectl("set", "image", "statefulset/troupe", "troupe=troupe:next")
         self.require_refusal(2, uids)
         self.set_ready([0])

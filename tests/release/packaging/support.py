@@ -6,7 +6,6 @@ import re
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 from pathlib import Path
 
@@ -32,15 +31,6 @@ def enter_namespaces(*kinds):
 
 def run(*words, **options):
     return subprocess.run(words, check=True, stdout=subprocess.PIPE, text=True, **options).stdout
-
-
-def until(condition, what):
-    """Returns the first true result of `condition`. `what` returns the message for a failure."""
-    deadline = time.monotonic() + 120
-    while not (result := condition()):
-        assert time.monotonic() < deadline, what()
-        time.sleep(0.1)
-    return result
 
 
 def blocks(page, heading):

@@ -7,7 +7,8 @@ import subprocess
 
 import redis
 
-from support import PROGRAM, TOP, Case, enter_namespaces, main, run, until
+from processes import wait_for
+from support import PROGRAM, TOP, Case, enter_namespaces, main, run
 
 
 class Tarball(Case):
@@ -42,8 +43,8 @@ class Tarball(Case):
                                  "--tls-key=/opt/certs/node-1.key", *trust])
         self.addCleanup(node.wait)
         self.addCleanup(node.kill)
-        until(lambda: subprocess.run([*troupe, "status", "--at=127.0.0.1:6379", *trust]).returncode == 0,
-              lambda: "the node does not lead")
+        wait_for(lambda: subprocess.run([*troupe, "status", "--at=127.0.0.1:6379", *trust]).returncode == 0,
+                 lambda: "the node does not lead")
         with redis.Redis("127.0.0.1", ssl=True, ssl_ca_certs=root / "opt/certs/ca.crt") as client:
             self.assertEqual(client.eval("redis.call('SET', 'k', 'v') return redis.call('GET', 'k')", 0), b"v")
 

@@ -78,6 +78,5 @@ foreach(cluster cluster "sharded cluster with TLS" "full cache")
                        FAIL_REGULAR_EXPRESSION "test cases: +0 ")
 endforeach()
 set(upgrade "a cluster of rooms of ${release} upgrades host by host under load, and goes back")
-troupe_released_test(${upgrade} program_${release} ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/server/migration
-                     python3 -B ${PROJECT_SOURCE_DIR}/tests/release/released/rooms_upgrade_test.py ${old}/rooms $<TARGET_FILE:rooms> -v)
+troupe_released_test(${upgrade} program_${release} ${python} ${PROJECT_SOURCE_DIR}/tests/release/released/rooms_upgrade_test.py ${old}/rooms $<TARGET_FILE:rooms> -v)
 set_tests_properties("released: ${upgrade}" PROPERTIES TIMEOUT 900)

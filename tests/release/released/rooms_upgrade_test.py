@@ -1,6 +1,6 @@
-"""Three hosts of examples/rooms upgrade one by one under load, and go back. tests/release/released runs this test.
+"""Three hosts of examples/rooms upgrade one by one under load, and go back.
 
-usage: upgrade_test.py OLD_ROOMS NEW_ROOMS [TEST...]
+usage: rooms_upgrade_test.py OLD_ROOMS NEW_ROOMS [TEST...]
 """
 import collections
 import concurrent.futures
@@ -8,18 +8,15 @@ import contextlib
 import itertools
 import math
 import pathlib
-import select
-import subprocess
 import sys
-import tempfile
 import threading
 import time
 import unittest
 
 from ports import free_port
+from processes import PATIENCE, Process, ProcessCase, wait_for
 
 OLD, NEW = (pathlib.Path(sys.argv.pop(1)).absolute() for _ in range(2))
-PATIENCE = 180
 HOSTS = 1, 2, 3
 # A group takes a snapshot after 1 MiB.
 LARGE_TEXTS, LARGE_TEXT_BYTES = 24, 64 * 1024
@@ -28,27 +25,22 @@ LARGE_TEXTS, LARGE_TEXT_BYTES = 24, 64 * 1024
 Call = collections.namedtuple("Call", "room text began ended reply")
 
 
-class Host:
-    """One process. Threads take turns to ask it."""
+class Host(Process):
+    """Threads take turns to ask it."""
 
-    def __init__(self, program, number, folder, addresses):
+    def __init__(self, case, program, number):
         self.turn = threading.Lock()
         self.is_serving = True
-        with open(folder / f"{number}.log", "a") as log:
-            self.child = subprocess.Popen([program, str(number), f"data-{number}", *addresses], cwd=folder, text=True,
-                                          stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log)
+        super().__init__(case, [program, number, f"data-{number}", *case.addresses], replies=True)
 
     def ask(self, line):
         """Returns the reply, or None if the test has stopped this host."""
         with self.turn:
             if not self.is_serving:
                 return None
-            try:
-                print(line, file=self.child.stdin, flush=True)
-            except BrokenPipeError:
-                pass  # The reply is then missing.
-            assert select.select([self.child.stdout], [], [], PATIENCE)[0], f"there is no reply to {line[:40]!r}"
-            reply = self.child.stdout.readline()
+            with contextlib.suppress(BrokenPipeError):  # The reply is then missing.
+                self.send(line)
+            reply = self.read_line()
             assert reply.endswith("\n") or not self.is_serving, f"a host has ended with {self.child.wait()}"
             return reply[:-1] if reply.endswith("\n") else None
 
@@ -62,13 +54,7 @@ class Host:
     def kill(self):
         """Does not wait for the reply that is under way. Returns its exit code."""
         self.is_serving = False
-        self.child.kill()
-        return self.child.wait()
-
-    def close(self):
-        self.kill()
-        with self.turn, contextlib.suppress(BrokenPipeError), self.child:
-            pass
+        return super().kill()
 
 
 def is_answer(reply):
@@ -80,9 +66,9 @@ def texts_in(history):
 
 
 @unittest.skipUnless(OLD.exists(), "skipped: this test needs the rooms of the last release")
-class Upgrade(unittest.TestCase):
+class Upgrade(ProcessCase):
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="troupe-rooms-")))
+        super().setUp()
         self.addresses = [f"127.0.0.1:{free_port()}" for _ in HOSTS]
         self.hosts = {}  # The latest process of each number.
         self.clients = {}  # The future of `load`, for each process so far.
@@ -90,23 +76,16 @@ class Upgrade(unittest.TestCase):
         self.numbers = itertools.count(1)
         self.is_loaded = True
         self.threads = self.enterContext(concurrent.futures.ThreadPoolExecutor(2 * len(HOSTS)))
-        self.addCleanup(self.end)
-
-    def end(self):
-        for host in self.clients:
-            host.close()
-        for log in sorted(self.folder.glob("*.log")):
-            print(f"{log.name} ends with:\n{log.read_text()[-2000:]}")
+        self.addCleanup(lambda: [each.kill() for each in self.clients])  # The threads end only then.
 
     def wait_for(self, condition, about):
-        deadline = time.monotonic() + PATIENCE
-        while not (result := condition()):
+        """Also raises what has ended a client."""
+        def holds():
             for each in self.clients.values():
                 if each.done():
-                    each.result()  # Raises what has ended that client.
-            self.assertLess(time.monotonic(), deadline, f"waited in vain for {about}")
-            time.sleep(0.02)
-        return result
+                    each.result()
+            return condition()
+        return wait_for(holds, about, 0.02)
 
     def call(self, host, verb, room, text=""):
         began = time.monotonic()
@@ -134,7 +113,7 @@ class Upgrade(unittest.TestCase):
             time.sleep(0.002)  # A lock is not fair, and the test's own calls need turns, too.
 
     def start(self, number, program):
-        host = self.hosts[number] = Host(program, number, self.folder, self.addresses)
+        host = self.hosts[number] = Host(self, program, number)
         self.clients[host] = self.threads.submit(self.load, host)
 
     def serving(self):

@@ -8,7 +8,7 @@ const {setTimeout: pause} = require('node:timers/promises');
 const {chromium} = require('playwright-core');
 
 const [troupe, diskShim] = [process.env.TROUPE_BIN ?? process.argv[2], process.argv[3]].map(file => file && path.resolve(file));
-const repository = path.resolve(__dirname, '../..');
+const repository = path.resolve(__dirname, '../../..');
 const PATIENCE_MS = 90e3;
 
 /// Text that makes elements if a page takes it for HTML. It has no slash, so it fits a file name.

@@ -1,18 +1,17 @@
 """Real nodes with --http, and requests to them."""
 import base64
 import collections
-import fcntl
 import http.client
 import os
 import pathlib
-import random
-import socket
 import subprocess
 import tempfile
-import time
 import unittest
 
 import redis
+
+from ports import free_port
+from processes import wait_for
 
 TOP = pathlib.Path(__file__).resolve().parents[3]
 PROGRAM = os.path.abspath(os.environ.pop("TROUPE_BIN", os.environ.pop("TROUPE_PROGRAM", "")))
@@ -20,39 +19,11 @@ PATIENCE = 60
 
 Response = collections.namedtuple("Response", "status text headers")
 
-_port_locks = os.open(f"/tmp/troupe-test-ports-{os.getuid()}", os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
-_own_ports = set()
-
-
-def free_port():
-    """Reserves a port until this process ends, as tests/support/free_ports.hpp does."""
-    while True:
-        port = random.randint(7300, 9800)
-        if port in _own_ports:
-            continue
-        try:
-            fcntl.lockf(_port_locks, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, port)
-            socket.create_server(("127.0.0.1", port)).close()
-        except OSError:
-            continue
-        _own_ports.add(port)
-        return port
-
-
-def reserve_demo_ports():
-    fcntl.lockf(_port_locks, fcntl.LOCK_EX, 1, 0)
-
 
 def eventually(check):
     """Calls `check` until it raises nothing, and returns its result."""
-    deadline = time.monotonic() + PATIENCE
-    while True:
-        try:
-            return check()
-        except (AssertionError, OSError, http.client.HTTPException, redis.RedisError):
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.05)
+    passing = AssertionError, OSError, http.client.HTTPException, redis.RedisError
+    return wait_for(lambda: [check()], "a check to pass", ignoring=passing)[0]
 
 
 def troupe(*words):

@@ -8,7 +8,8 @@ import socket
 import subprocess
 import unittest
 
-from nodes import PATIENCE, PROGRAM, NodesTest, eventually, get, reserve_demo_ports
+from nodes import PATIENCE, PROGRAM, NodesTest, eventually, get
+from ports import reserve_demo_ports
 
 
 class Probes(NodesTest):

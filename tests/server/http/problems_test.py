@@ -1,4 +1,4 @@
-"""Real nodes get into trouble, and `troupe status` names it. tests/server/health/states_test.cpp has all such states."""
+"""Real nodes get into trouble, and `troupe status` names it. ../health/states_test.cpp has all such states."""
 import contextlib
 import json
 import select

@@ -12,7 +12,7 @@ import unittest
 from servers import PROGRAMS, Case, Process, free_port, wait_for
 from stored_clusters import listing, start_client, start_kv, start_locks, start_servers
 
-RELEASED = pathlib.Path(__file__).resolve().parent.parent / "released"
+RELEASED = pathlib.Path(__file__).resolve().parents[2] / "release/released"
 OF_0_4, OF_0_7 = RELEASED / "b1b3121b/replays.tar.gz", RELEASED / "0c384e42/library.tar.gz"
 OF_0_8, OF_0_9 = RELEASED / "4875fbbd/library.tar.gz", RELEASED / "c001f402/library.tar.gz"
 

@@ -8,7 +8,7 @@ import unittest
 from faulty_clusters import FLAGS, start_scanned, start_trimmed
 from servers import PROGRAM, Case, Server, free_port, wait_for
 
-ARCHIVE = pathlib.Path(__file__).resolve().parent.parent / "released/8919122e/faults.tar.gz"
+ARCHIVE = pathlib.Path(__file__).resolve().parents[2] / "release/released/8919122e/faults.tar.gz"
 
 
 def unpack(case, name):

@@ -1,77 +1,30 @@
 """Real processes for the tests of this folder."""
 import contextlib
+import functools
 import os
 import pathlib
 import select
 import socket
-import subprocess
-import tempfile
 import threading
-import time
-import unittest
 
 import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+import processes
 from ports import free_port
+from processes import PATIENCE, Process, ProcessCase
 
 PROGRAM = os.path.abspath(os.environ.get("TROUPE_BIN") or os.environ["TROUPE_PROGRAM"])
 PROGRAMS = pathlib.Path(os.environ["TROUPE_PROGRAM"]).resolve().parent
 SOURCE = os.environ.get("TROUPE_SOURCE", "redis-server")
-PATIENCE = 180
 NEWEST_LEVEL = 7
 # redis-py 6 removes these codes from its errors' texts, where the tests look for them.
 for error_code in "ASK", "TRYAGAIN", "MOVED", "CLUSTERDOWN", "CROSSSLOT", "MASTERDOWN":
     redis.connection.DefaultParser.EXCEPTION_CLASSES.pop(error_code, None)
 
-
-def wait_for(condition, about):
-    """Returns the first true result. A server that is not ready counts as false."""
-    deadline = time.monotonic() + PATIENCE
-    failure = None
-    while time.monotonic() < deadline:
-        try:
-            if result := condition():
-                return result
-        except redis.RedisError as error:
-            failure = error
-        time.sleep(0.05)
-    raise AssertionError(f"waited in vain for {about}; last error: {failure}")
-
-
-class Process:
-    def __init__(self, case, arguments):
-        self.arguments = [str(each) for each in arguments]
-        self.log = case.folder / f"{len(case.processes)}.log"
-        self.folder = case.folder
-        case.processes.append(self)
-        self.start()
-
-    def start(self):
-        with open(self.log, "ab") as log:
-            self.child = subprocess.Popen(self.arguments, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                          cwd=self.folder, env=dict(clean_environment(), TMPDIR=str(self.folder)))
-
-    def kill(self):
-        self.child.kill()
-        self.child.wait()
-
-    def output(self):
-        return self.log.read_text(errors="replace")
-
-    def wait_for_line(self, words, count=1):
-        def is_there():
-            has_ended = self.child.poll() is not None
-            found = self.output().count(words) >= count
-            assert found or not has_ended, f"it ended without {words!r}:\n{self.output()}"
-            return found
-        wait_for(is_there, words)
-
-    def require_end(self, code, *words):
-        ended = self.child.wait(PATIENCE)
-        assert ended == code and all(each in self.output() for each in words), f"exit code {ended}:\n{self.output()}"
-        return self.output()
+# A server that is not ready counts as false.
+wait_for = functools.partial(processes.wait_for, ignoring=redis.RedisError)
 
 
 def clean_environment():
@@ -180,13 +133,10 @@ class Relay:
                     client.sendall(data)
 
 
-class Case(unittest.TestCase):
+class Case(ProcessCase):
     def setUp(self):
-        scratch = tempfile.TemporaryDirectory(prefix="troupe-migration-")
-        self.folder = pathlib.Path(scratch.name)
-        self.processes = []
-        self.addCleanup(scratch.cleanup)
-        self.addCleanup(lambda: [each.kill() for each in self.processes])
+        super().setUp()
+        self.variables = dict(clean_environment(), TMPDIR=str(self.folder))
 
     def troupe(self, *arguments):
         return Process(self, [PROGRAM, *arguments])

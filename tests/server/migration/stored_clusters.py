@@ -1,4 +1,4 @@
-"""Starts the clusters that tests/release/released has stored: full servers, the lock service and the key/value service."""
+"""Starts the clusters that releases have stored: full servers, the lock service and the key/value service."""
 import fcntl
 import hashlib
 import subprocess

@@ -4,7 +4,7 @@ foreach(file limits_test.py logins_test.py ports_test.py shards_test.py)
   list(TRANSFORM classes REPLACE "^class ([A-Za-z]+).*" "\\1")
   foreach(class ${classes})
     add_test(NAME "modes: ${class}" COMMAND ${CMAKE_COMMAND} -E env TROUPE_PROGRAM=$<TARGET_FILE:troupe>
-             PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/server/migration /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${class})
+             ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${class})
     set_tests_properties("modes: ${class}" PROPERTIES TIMEOUT 900 LABELS modes SKIP_REGULAR_EXPRESSION "OK .skipped")
   endforeach()
 endforeach()
