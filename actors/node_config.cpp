@@ -199,7 +199,7 @@ void set_levels(node_options& options, const node_config& config, const node_pro
   const auto version = std::min(known, config.max_program_version);
   require_setting(version >= 1, "max_program_version and highest_program_version must be at least 1");
   const bool has_monitors = machine != nullptr && version == known && typed_parts::has_monitors(*machine);
-  const bool is_named = config.max_feature_level != 0;
+  const bool is_named = config.max_feature_level != node_config{}.max_feature_level;
   const auto most = is_named ? std::max(config.max_feature_level, least) : highest_feature_level;
   auto needed = least;
   const auto need = [&](feature_level level, const std::string& who_needs) {

@@ -39,7 +39,9 @@ struct member_record {
 
   [[nodiscard]] bool is_invited() const { return disk == uuid{} && !ticket_hash.empty(); }
   /// Returns whether this is the member `before` at another address, and not its replacement.
-  [[nodiscard]] bool is_moved(const member_record& before) const { return since == before.since && address != before.address; }
+  [[nodiscard]] bool is_moved(const member_record& before) const {
+    return since == before.since && address != before.address;
+  }
   friend bool operator==(const member_record&, const member_record&) = default;
 };
 

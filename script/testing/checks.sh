@@ -16,6 +16,7 @@ side_by_side=$((4 * cores > 16 ? 16 : 4 * cores)) # Tests of real nodes mostly w
 
 # Both take further options of ctest.
 virtual_time() { run release "$cores" -LE "^($with_sockets|$only_deeper)\$" "$@"; }
+# shellcheck disable=SC2120
 real_processes() { run release "$side_by_side" -L "^($with_sockets)\$" "$@"; }
 
 # With CAF_ROOT, it uses that CAF and a build folder of its own.

@@ -1,7 +1,7 @@
 troupe_tests(loop CAF LINK troupe_actors)
 troupe_tests(links CAF LINK troupe_actors)
 troupe_tests(embedding CAF LINK troupe_test_nodes)
-troupe_tests(replicated CAF LINK troupe_test_nodes troupe_stage_scripted troupe_stage troupe_client troupe_namespaces
+troupe_tests(replicated CAF LINK troupe_test_nodes troupe_stage_scripted troupe_stage troupe_namespaces
                                  troupe_seeds SPLIT "/[d-l][^/]*$" "/[m-r][^/]*$")
 target_compile_definitions(replicated_tests PRIVATE TROUPE_SOURCES="${PROJECT_SOURCE_DIR}")
 function(troupe_misuse_test name script)

@@ -22,4 +22,4 @@ troupe_test_support(troupe_story_support CAF SOURCES client_ledger.cpp clients.c
 if(NOT TARGET troupe_app_reporting)
   message(FATAL_ERROR "The tests need troupe::http, and so libboost-dev and nlohmann-json3-dev")
 endif()
-troupe_test_support(troupe_test_nodes CAF SOURCES world.cpp LINK troupe_app_reporting CAF::io)
+troupe_test_support(troupe_test_nodes CAF SOURCES world.cpp LINK troupe_app_reporting troupe_client CAF::io)

@@ -2,8 +2,8 @@
 /// Certificates for tests, and two TLS ends without a network between them.
 #pragma once
 
-#include "actors/tls/session.hpp"
 #include "actors/tls/authority.hpp"
+#include "actors/tls/session.hpp"
 
 #include <ctime>
 #include <filesystem>

@@ -11,6 +11,10 @@
 
 namespace troupe {
 
+caf::strong_actor_ptr pointer(const auto& actor) {
+  return caf::actor_cast<caf::strong_actor_ptr>(actor);
+}
+
 /// A group with the options of production.
 [[nodiscard]] inline course_options serving(int servers) {
   auto options = with_servers(servers);

@@ -9,5 +9,5 @@ troupe_tests(peer LINK troupe_cores)
 # The disk that loses power is the stage's, but needs none of its actors. failing_calls.cpp passes system calls on.
 # Simulated files come and go by the hundred thousand: pages given back each time cost more than the tests.
 troupe_tests(persistence LINK troupe_conformance ${CMAKE_DL_LIBS} SOURCES ${PROJECT_SOURCE_DIR}/stage/disk/simulated_disk.cpp
-             PROPERTIES ENVIRONMENT MALLOC_TOP_PAD_=67108864)
+             SPLIT "/stage/" PROPERTIES ENVIRONMENT MALLOC_TOP_PAD_=67108864)
 target_compile_definitions(persistence_tests PRIVATE TROUPE_GOLDEN="${CMAKE_CURRENT_SOURCE_DIR}/persistence/golden")

@@ -1,9 +1,9 @@
 #include "app/cli/cert/cert_command.hpp"
 
 #include "actors/support/shell_word.hpp"
+#include "actors/tls/authority.hpp"
 #include "actors/tls/names.hpp"
 #include "app/cli/backup/backup_file.hpp"
-#include "actors/tls/authority.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>

@@ -3,8 +3,8 @@
 // Bits of `how`: 1 the port for nodes; 2 the bytes go through TLS; 4 they follow a good ClientHello; 8 one is changed.
 #include "actors/link/frame.hpp"
 #include "actors/link/hello.hpp"
-#include "tests/server/app/fake_node.hpp"
 #include "tests/deep/fuzz/input.hpp"
+#include "tests/server/app/fake_node.hpp"
 #include "tests/support/certificates.hpp"
 
 using namespace troupe;

@@ -1,5 +1,5 @@
-#include "tests/support/world.hpp"
 #include "tests/support/certificates.hpp"
+#include "tests/support/world.hpp"
 #include "troupe/node.hpp"
 
 #include <future>

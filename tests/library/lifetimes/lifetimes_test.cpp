@@ -1,6 +1,6 @@
 // Each owning class is made, called and destroyed on different threads, with each storage duration.
-#include "tests/support/world.hpp"
 #include "tests/support/certificates.hpp"
+#include "tests/support/world.hpp"
 
 #include <spawn.h>
 #include <sys/wait.h>

@@ -27,6 +27,8 @@ inline uuid disk(std::uint64_t n) {
   return id;
 }
 
+inline const link_identity node_two{"test", peer_id{2}, disk(2), 1, {20}};
+
 /// Options for the node `id` of cluster "test". It retries quickly, but gives up no connection within `patience`:
 /// a busy machine ends no link.
 inline link_options options_of(std::uint64_t id) {

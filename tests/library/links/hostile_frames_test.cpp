@@ -8,8 +8,6 @@ using namespace troupe::testing;
 
 namespace {
 
-const link_identity node_two{"test", peer_id{2}, disk(2), 1, {20}};
-
 constexpr std::uint64_t first_number = 41;
 constexpr std::uint64_t second_number = 42;
 

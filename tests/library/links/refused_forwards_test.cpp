@@ -6,8 +6,6 @@ using namespace troupe::testing;
 
 namespace {
 
-const link_identity node_two{"test", peer_id{2}, disk(2), 1, {20}};
-
 /// A batch of one operation, `bytes` long, from node 1 to node 2.
 forward request_batch_of(std::size_t bytes, std::uint64_t number) {
   entry_block_builder block;

@@ -18,8 +18,9 @@ Result through_promise(const auto& begin) {
 void check_move_only_callbacks(auto& at, auto... shard) {
   REQUIRE(eventually([&] { return at.read(shard..., "").get().is_answered(); }));
   CHECK(through_promise<outcome>([&](auto then) { at.submit(shard..., "2", std::move(then)); }).answer == "2");
-  const auto both =
-      through_promise<std::vector<outcome>>([&](auto then) { at.submit_all(shard..., {"3", "4"}, std::move(then)); });
+  const auto both = through_promise<std::vector<outcome>>([&](auto then) {
+    at.submit_all(shard..., {"3", "4"}, std::move(then));
+  });
   CHECK(both.at(1).answer == "9");
   at.submit(shard..., "1", nullptr);
   REQUIRE(at.submit(shard..., "0").get().is_answered());

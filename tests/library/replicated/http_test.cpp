@@ -1,10 +1,10 @@
 // troupe::http within a process. tests/release/examples/upgrade_test.py has the rest.
 #include "tests/library/embedding/durable_hosts.hpp"
-#include "tests/support/network.hpp"
 #include "tests/library/replicated/jobs.hpp"
 #include "tests/library/replicated/nodes.hpp"
 #include "tests/support/certificates.hpp"
 #include "tests/support/http_get.hpp"
+#include "tests/support/network.hpp"
 #include "troupe/http.hpp"
 #include "troupe/shards.hpp"
 

@@ -1,10 +1,10 @@
 // The examples as their users run them, and kill them.
 #include "examples/sqlite/sql_machine.hpp"
 #include "tests/release/examples/example_process.hpp"
-#include "tests/support/network.hpp"
 #include "tests/server/process/chance.hpp"
 #include "tests/server/process/power_failure.hpp"
 #include "tests/support/free_ports.hpp"
+#include "tests/support/network.hpp"
 
 #include <algorithm>
 #include <array>

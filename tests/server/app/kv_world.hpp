@@ -21,7 +21,7 @@ inline std::string encoded(kv::opcode code, const std::vector<std::string>& argu
 }
 
 /// Applies one command; its answer.
-inline std::string carry_out(kv::store& to, std::string_view content) {
+inline std::string apply_one(kv::store& to, std::string_view content) {
   auto answers = answer_list{};
   const auto one = command{log_index{1}, term_number{1}, 0, content};
   (void)to.apply({&one, 1}, answers);

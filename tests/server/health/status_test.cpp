@@ -30,9 +30,9 @@ struct watched_cluster : real_cluster {
   }
 
   /// Waits until `troupe status` at that node prints `words`. `meanwhile` runs before each try.
-  outcome shows(
+  program_end shows(
       peer_id at, const std::string& words, const std::function<void()>& meanwhile = [] {}) {
-    outcome last;
+    program_end last;
     REQUIRE_MESSAGE(comes_true([&] {
                       meanwhile();
                       return has((last = status(at, "table")).out, words);
@@ -52,7 +52,7 @@ struct watched_cluster : real_cluster {
 
   /// Writes until `words` are gone. Other problems may remain, as a busy machine has slow disks.
   void stops_showing(peer_id at, const std::string& words) {
-    outcome last;
+    program_end last;
     REQUIRE_MESSAGE(comes_true([&] {
                       set(at, "key", "value");
                       last = status(at, "table");

@@ -339,14 +339,14 @@ TEST_CASE("Functions travel in a backup, into a running cluster and into a new o
   CHECK(client.call({"FCALL", "f", "1", "n"}, fault_patience).number == 6);
 }
 
-TEST_CASE("Below feature level 2 there are no scripts to list or flush, and running one is refused") {
+TEST_CASE("Below feature level 2 there are no scripts: listing, flushing and running them is refused") {
   real_cluster one{1, {"--max-feature-level", "1"}};
   one.start_all();
   const auto id = one.await_level();
-  CHECK(one.call(id, {"SCRIPT", "FLUSH"}).is_ok());
-  CHECK(one.call(id, {"SCRIPT", "EXISTS", "a"}).elements.size() == 1);
-  CHECK(one.call(id, {"FUNCTION", "LIST"}).what == resp_reply::kind::array);
-  CHECK(one.call(id, {"EVAL", "return 1", "0"}).text.starts_with("ERR not done"));
+  using words = std::vector<std::string>;
+  for (const auto& each :
+       {words{"SCRIPT", "FLUSH"}, {"SCRIPT", "EXISTS", "a"}, words{"FUNCTION", "LIST"}, {"EVAL", "return 1", "0"}})
+    CHECK(one.call(id, each).text.starts_with("ERR not done"));
 }
 
 } // namespace troupe::cluster_test

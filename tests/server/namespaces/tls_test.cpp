@@ -2,8 +2,8 @@
 #include "actors/link/frame.hpp"
 #include "actors/link/socket.hpp"
 #include "tests/server/namespaces/cluster.hpp"
-#include "tests/support/certificates.hpp"
 #include "tests/server/security/checks.hpp"
+#include "tests/support/certificates.hpp"
 #include "tests/support/leader_probe.hpp"
 
 #include <netinet/in.h>

@@ -6,7 +6,7 @@ namespace troupe {
 
 namespace {
 
-outcome run_at(growing_cluster& nodes, const std::vector<peer_id>& ids, std::vector<std::string> command) {
+program_end run_at(growing_cluster& nodes, const std::vector<peer_id>& ids, std::vector<std::string> command) {
   endpoint_list at;
   for (const auto id : ids)
     at.push_back(nodes.node(id.value()).client);

@@ -14,7 +14,7 @@ node_settings node_with(const std::vector<std::string>& flags) {
   return std::get<node_settings>(std::get<program_options>(result));
 }
 
-std::string refusal_of(const std::vector<std::string>& arguments, const made_up_world& world = {}) {
+std::string refusal_of_value(const std::vector<std::string>& arguments, const made_up_world& world = {}) {
   auto result = world.run(arguments);
   auto end = std::get_if<early_end>(&result);
   REQUIRE(end);
@@ -141,7 +141,7 @@ TEST_CASE("An idle leader sends fewer heartbeats, unless the timing was tuned") 
   CHECK(node_with({"--election-timeout", "450ms..1s"}).peer.times.idle_heartbeat == 0ms);
   CHECK(node_with({"--heartbeat", "100ms"}).peer.times.idle_heartbeat == 0ms);
   CHECK(node_with({"--heartbeat", "50ms", "--idle-heartbeat", "240ms"}).peer.times.idle_heartbeat == 240ms);
-  CHECK(has(refusal_of(good_node + std::vector<std::string>{"--idle-heartbeat", "250ms"}),
+  CHECK(has(refusal_of_value(good_node + std::vector<std::string>{"--idle-heartbeat", "250ms"}),
             "must be more than 2 x idle-heartbeat = 250ms"));
 }
 
@@ -225,7 +225,7 @@ TEST_CASE("A value is taken to the letter, behind its flag and behind an equals 
 TEST_CASE("A bad value is refused with the setting, the source, the fault and what is accepted") {
   made_up_world world;
   world.variables["TROUPE_HEARTBEAT"] = "100";
-  auto text = refusal_of(good_node, world);
+  auto text = refusal_of_value(good_node, world);
   CHECK(has(text,
             "troupe node: heartbeat: \"100\" (environment variable TROUPE_HEARTBEAT) is not a time with a unit; "
             "accepted: a whole number of us, ms or s from 1ms to 60s, such as 100ms"));
@@ -239,32 +239,32 @@ TEST_CASE("Every setting that is not free text refuses nonsense, whatever the so
       const auto nonsense = std::string{"!nonsense"};
       CAPTURE(each.name);
       auto name = std::string{name_of(which)};
-      CHECK(has(refusal_of({name, each.flag() + "=" + nonsense}), each.name));
+      CHECK(has(refusal_of_value({name, each.flag() + "=" + nonsense}), each.name));
       made_up_world world;
       world.variables[each.variable()] = nonsense;
-      CHECK(has(refusal_of({name}, world), each.variable()));
+      CHECK(has(refusal_of_value({name}, world), each.variable()));
       world = {};
       world.files["f.toml"] = each.name + " = \"" + nonsense + "\"";
-      CHECK(has(refusal_of({name, "--config", "f.toml"}, world), "(file f.toml)"));
+      CHECK(has(refusal_of_value({name, "--config", "f.toml"}, world), "(file f.toml)"));
     }
 }
 
 TEST_CASE("Faults of several settings are told together") {
-  auto text = refusal_of(good_node + std::vector<std::string>{"--heartbeat", "0ms", "--max-clients", "0"});
+  auto text = refusal_of_value(good_node + std::vector<std::string>{"--heartbeat", "0ms", "--max-clients", "0"});
   CHECK(has(text, "heartbeat: \"0ms\" (flag --heartbeat) is too short"));
   CHECK(has(text, "max-clients: \"0\" (flag --max-clients) is too small"));
 }
 
 TEST_CASE("Settings that are required and missing are all named") {
-  auto text = refusal_of({"node"});
+  auto text = refusal_of_value({"node"});
   for (auto name : {"id: not set", "peers: not set", "client: not set", "data: not set"})
     CHECK_MESSAGE(has(text, name), name);
-  CHECK(has(refusal_of({"status"}), "at: not set"));
+  CHECK(has(refusal_of_value({"status"}), "at: not set"));
 }
 
 TEST_CASE("Peers that cannot be are refused with words") {
   auto with_peers = [](const std::string& peers) {
-    return refusal_of({"node", "--id", "1", "--peers", peers, "--client", "127.0.0.1:7001", "--data", "/d"});
+    return refusal_of_value({"node", "--id", "1", "--peers", peers, "--client", "127.0.0.1:7001", "--data", "/d"});
   };
   CHECK(has(with_peers("2=127.0.0.1:7102"), "id = 1 (flag --id) must be one of the ids in peers"));
   CHECK(has(with_peers("1=127.0.0.1:7101,1=127.0.0.1:7102"), "names id 1 twice"));
@@ -279,23 +279,23 @@ TEST_CASE("Peers that cannot be are refused with words") {
 TEST_CASE("Timing that would cost leaders their office is refused, naming both settings and their sources") {
   made_up_world world;
   world.variables["TROUPE_HEARTBEAT"] = "250ms";
-  auto text = refusal_of(good_node, world);
+  auto text = refusal_of_value(good_node, world);
   CHECK(has(text,
             "election-timeout = 500ms..1s (default) must be more than 2 x heartbeat = 250ms (environment variable "
             "TROUPE_HEARTBEAT)"));
-  CHECK(has(refusal_of(good_node + std::vector<std::string>{"--election-timeout", "900ms..800ms"}),
+  CHECK(has(refusal_of_value(good_node + std::vector<std::string>{"--election-timeout", "900ms..800ms"}),
             "ends before it begins"));
-  CHECK(has(refusal_of(good_node + std::vector<std::string>{"--election-timeout", "900ms"}), "not a range"));
+  CHECK(has(refusal_of_value(good_node + std::vector<std::string>{"--election-timeout", "900ms"}), "not a range"));
 }
 
 TEST_CASE("Bounds that would stop all traffic are refused") {
   CHECK(
-      has(refusal_of(good_node + std::vector<std::string>{"--max-in-flight", "1KiB"}), "max-request = 1MiB (default)"));
-  CHECK(has(refusal_of(good_node + std::vector<std::string>{"--max-argument-size", "36865KiB"}), "max-command-size"));
-  CHECK(has(refusal_of(good_node + std::vector<std::string>{"--batch-size", "41MiB"}),
+      has(refusal_of_value(good_node + std::vector<std::string>{"--max-in-flight", "1KiB"}), "max-request = 1MiB (default)"));
+  CHECK(has(refusal_of_value(good_node + std::vector<std::string>{"--max-argument-size", "36865KiB"}), "max-command-size"));
+  CHECK(has(refusal_of_value(good_node + std::vector<std::string>{"--batch-size", "41MiB"}),
             "batch-size = 41MiB (flag --batch-size)"));
-  CHECK(has(refusal_of(good_node + std::vector<std::string>{"--max-output", "1023KiB"}), "output-pause"));
-  CHECK(has(refusal_of(good_node + std::vector<std::string>{"--segment-size", "4095B"}), "too small"));
+  CHECK(has(refusal_of_value(good_node + std::vector<std::string>{"--max-output", "1023KiB"}), "output-pause"));
+  CHECK(has(refusal_of_value(good_node + std::vector<std::string>{"--segment-size", "4095B"}), "too small"));
 }
 
 TEST_CASE("A log window counts as given also if it equals the default") {
@@ -323,15 +323,15 @@ TEST_CASE("An address that others can reach is refused, wherever it is, unless -
     auto arguments = good_node + flags;
     auto insecure = made_up_world{}.run(arguments + std::vector<std::string>{"--insecure"});
     CHECK(std::holds_alternative<program_options>(insecure));
-    return refusal_of(arguments);
+    return refusal_of_value(arguments);
   };
   CHECK(has(outside({"--listen", "0.0.0.0:7102"}), "listen = 0.0.0.0:7102 (flag --listen)"));
   CHECK(has(outside({"--listen", "[::]:7102"}), "--insecure"));
   made_up_world world;
   world.variables["TROUPE_CLIENT"] = "192.168.0.1:7001";
-  CHECK(has(refusal_of({"node", "--id", "1", "--peers", "1=127.0.0.1:1", "--data", "/d"}, world),
+  CHECK(has(refusal_of_value({"node", "--id", "1", "--peers", "1=127.0.0.1:1", "--data", "/d"}, world),
             "client = 192.168.0.1:7001 (environment variable TROUPE_CLIENT)"));
-  CHECK(has(refusal_of({"node", "--id", "1", "--peers", "1=127.0.0.1:1,2=db2.example:1", "--data", "/d", "--client",
+  CHECK(has(refusal_of_value({"node", "--id", "1", "--peers", "1=127.0.0.1:1,2=db2.example:1", "--data", "/d", "--client",
                         "localhost:1"}),
             "db2.example:1 is not loopback"));
 }
@@ -358,5 +358,5 @@ TEST_CASE("Help, version and an empty command line end at once, with the right c
 }
 
 TEST_CASE("A demonstration that kills a leader needs three peers") {
-  CHECK(has(refusal_of({"demo", "--once", "--peers", "2"}), "at least 3"));
+  CHECK(has(refusal_of_value({"demo", "--once", "--peers", "2"}), "at least 3"));
 }

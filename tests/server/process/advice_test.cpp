@@ -28,7 +28,7 @@ void run_with_peers(growing_cluster& in, std::uint64_t id, const std::string& pe
 }
 
 /// Runs `member replace` at a pseudo-terminal, and types `answer`. All that it prints is in `out`.
-outcome replace_at_terminal(growing_cluster& in, std::uint64_t id, const std::string& answer) {
+program_end replace_at_terminal(growing_cluster& in, std::uint64_t id, const std::string& answer) {
   const auto command = shell_word(troupe_program) + " member replace " + std::to_string(id) + " --at "
       + to_string(in.node(1).client) + " --ticket "
       + shell_word(in.scratch / ("ticket-" + std::to_string(++in.issued)));

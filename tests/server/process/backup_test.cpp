@@ -13,11 +13,11 @@ using namespace std::chrono_literals;
 
 namespace {
 
-std::string verdict(const outcome& of) {
+std::string verdict(const program_end& of) {
   return of.end.words() + "\n" + of.out + of.err;
 }
 
-void check_verdict(const outcome& of, int code, const std::string& words) {
+void check_verdict(const program_end& of, int code, const std::string& words) {
   CHECK_MESSAGE(of.end.words() == "exit code " + std::to_string(code), verdict(of));
   CHECK_MESSAGE(has(of.out + of.err, words), verdict(of));
 }
@@ -38,7 +38,7 @@ struct mixed_backup {
     check_verdict(run_to_end({"backup", "--at", to_string(source.cluster.at(one).client), file}), 0, "2003 keys");
   }
 
-  outcome restore_to(real_cluster& target, std::vector<std::string> flags = {}) const {
+  program_end restore_to(real_cluster& target, std::vector<std::string> flags = {}) const {
     target.await_level();
     flags.insert(flags.begin(), {"restore", file, "--at", to_string(target.cluster.at(one).client)});
     return run_to_end(flags, fault_patience);

@@ -7,7 +7,7 @@
 
 namespace troupe {
 
-inline void require_end(const outcome& run, int code, const std::string& words = {}) {
+inline void require_end(const program_end& run, int code, const std::string& words = {}) {
   REQUIRE_MESSAGE(run.end.words() == "exit code " + std::to_string(code), run.out, run.err);
   CHECK_MESSAGE((run.out + run.err).find(words) != std::string::npos, run.out, run.err);
 }
@@ -42,7 +42,7 @@ struct growing_cluster : real_cluster {
   resp_reply ask(std::uint64_t id, const words& command) {
     return resp_client::connect(node(id).client, std::chrono::seconds{5}).call(command, fault_patience);
   }
-  outcome tool(std::uint64_t at, words command) {
+  program_end tool(std::uint64_t at, words command) {
     command.insert(command.end(), {"--at", to_string(node(at).client)});
     return run_to_end(command);
   }

@@ -55,20 +55,20 @@ private:
 }
 
 /// What a run left behind.
-struct outcome {
+struct program_end {
   process_end end;
   std::string out;
   std::string err;
 };
 
 /// Runs the program to its end.
-[[nodiscard]] inline outcome run_to_end(const std::vector<std::string>& arguments,
+[[nodiscard]] inline program_end run_to_end(const std::vector<std::string>& arguments,
                                         duration timeout = testing::longest_wait) {
   scratch_directory scratch;
   std::string why;
   auto process = child_process::start(troupe_program, arguments, scratch / "err", {}, why);
   REQUIRE_MESSAGE(process, why);
-  outcome result;
+  program_end result;
   result.out = process->read_rest(timeout);
   auto end = process->wait(std::chrono::seconds{20});
   REQUIRE_MESSAGE(end, "still running after its time");

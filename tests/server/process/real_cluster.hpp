@@ -106,7 +106,7 @@ struct real_cluster {
     return reply.text;
   }
 
-  outcome status(peer_id at, const std::string& output) {
+  program_end status(peer_id at, const std::string& output) {
     return run_to_end({"status", "--at", to_string(cluster.at(at).client), "--output", output, "--timeout", "60s"});
   }
 

@@ -1,5 +1,6 @@
 // Clusters of the last release upgrade to today's program, and go back.
-// tests/release/released builds the old program and runs these tests with --no-skip, so the label `process` leaves them out.
+// tests/release/released builds the old program and runs these tests with --no-skip, so the label `process` leaves them
+// out.
 #include "app/health/version.hpp"
 #include "app/protocol/slots.hpp"
 #include "tests/server/process/chance.hpp"
@@ -52,7 +53,7 @@ public:
     return node.process->read_line(fault_patience).has_value();
   }
 
-  outcome tool(peer_id at, std::vector<std::string> command) {
+  program_end tool(peer_id at, std::vector<std::string> command) {
     command.insert(command.end(), {"--at", to_string(nodes.cluster.at(at).client)});
     return run_to_end(command);
   }

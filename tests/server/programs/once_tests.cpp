@@ -75,7 +75,8 @@ TEST_CASE("examples/once: redis-py counts exactly once, while its own node is ki
 
 TEST_CASE("examples/once: ioredis counts exactly once, while its own node is killed") {
   if (!std::filesystem::exists(programs / "node_modules/installed.json")) {
-    std::puts("skipped: this test needs packages from npm; tests/server/programs/install_packages.sh says what is wrong");
+    std::puts(
+        "skipped: this test needs packages from npm; tests/server/programs/install_packages.sh says what is wrong");
     return;
   }
   count_through_kills("node", "once.js", "counted by ioredis");

@@ -25,7 +25,8 @@ inline bool has_npm_packages() {
 
 #define NEEDS_NPM_PACKAGES()                                                                                           \
   if (!has_npm_packages()) {                                                                                           \
-    std::puts("skipped: this test needs packages from npm; tests/server/programs/install_packages.sh says what is wrong");    \
+    std::puts(                                                                                                         \
+        "skipped: this test needs packages from npm; tests/server/programs/install_packages.sh says what is wrong");   \
     return;                                                                                                            \
   }
 

@@ -71,7 +71,8 @@ std::size_t compare(const std::filesystem::path& file, bool resp3) {
     ++count;
     if (reply != wanted && !is_same_time(words, reply, wanted, std::reduce(took.begin(), took.end())))
       FAIL_CHECK((file.filename().string() + ":" + std::to_string(number) + (resp3 ? " in RESP3: " : ": ")
-                  + line.substr(0, 200) + "\n  redis-server " + shown(wanted) + "\n  troupe       " + shown(reply)));
+                  + line.substr(0, 200) + "\n  redis-server " + testing::shown(wanted) + "\n  troupe       "
+                  + testing::shown(reply)));
   }
   return count;
 }

@@ -414,7 +414,7 @@ std::string encoded(const std::vector<std::string>& words) {
 }
 
 /// Asks both the lines of `asked`, one after the other.
-void compare(std::string_view asked, bool resp3) {
+void compare_script(std::string_view asked, bool resp3) {
   oracle redis;
   auto house = resp::fake_gateway{};
   house.core.node().settings = resp::server_settings{{{"enable-debug-command", "yes"}}};
@@ -433,8 +433,8 @@ void compare(std::string_view asked, bool resp3) {
       reply += house.asks(client, "");
     }
     if (reply != wanted && !stays_as_in_7_0(words))
-      FAIL_CHECK((line + (resp3 ? " in RESP3:" : ":") + "\n  redis-server " + shown(wanted) + "\n  troupe       "
-                  + shown(reply)));
+      FAIL_CHECK((line + (resp3 ? " in RESP3:" : ":") + "\n  redis-server " + testing::shown(wanted)
+                  + "\n  troupe       " + testing::shown(reply)));
   }
 }
 
@@ -442,18 +442,19 @@ void compare(std::string_view asked, bool resp3) {
 
 TEST_CASE("every reply to what is asked of the server itself is redis-server's, byte for byte") {
   for (const bool resp3 : {false, true})
-    compare(asked_of_the_server, resp3);
+    compare_script(asked_of_the_server, resp3);
 }
 
 TEST_CASE("OBJECT ENCODING goes by the limits that the node was given when a key was written to") {
-  compare(encodings, false);
+  compare_script(encodings, false);
 }
 
 TEST_CASE("COMMAND describes publish and subscribe as redis-server does") {
   for (const bool resp3 : {false, true})
-    compare("\nCOMMAND INFO publish spublish subscribe ssubscribe psubscribe unsubscribe sunsubscribe punsubscribe\n"
-            "COMMAND INFO pubsub|numsub pubsub|help\nCOMMAND GETKEYS SPUBLISH a b\n",
-            resp3);
+    compare_script(
+        "\nCOMMAND INFO publish spublish subscribe ssubscribe psubscribe unsubscribe sunsubscribe punsubscribe\n"
+        "COMMAND INFO pubsub|numsub pubsub|help\nCOMMAND GETKEYS SPUBLISH a b\n",
+        resp3);
 }
 
 TEST_CASE("COMMAND LIST names the subcommands that redis-server names") {
@@ -510,7 +511,7 @@ TEST_CASE("a hash within a raised hash-max-listpack-value keeps its order, also 
 
 TEST_CASE("ACL answers as redis-server does, byte for byte") {
   for (const bool resp3 : {false, true})
-    compare(asked_of_users, resp3);
+    compare_script(asked_of_users, resp3);
 }
 
 TEST_CASE("every category and every kind of key pattern allows the commands that it allows in redis-server") {
@@ -540,5 +541,5 @@ TEST_CASE("every category and every kind of key pattern allows the commands that
     for (const auto& call : calls)
       asked += "ACL DRYRUN " + user + " " + call + "\n";
   }
-  compare(asked, false);
+  compare_script(asked, false);
 }

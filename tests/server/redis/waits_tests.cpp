@@ -151,8 +151,8 @@ void play(const std::filesystem::path& file, bool resp3) {
         CHECK(heard.size() == wanted.size());
       else if (heard != wanted)
         FAIL_CHECK((file.filename().string() + ":" + std::to_string(number) + (resp3 ? " in RESP3: " : ": ") + line
-                    + "\n  redis-server tells " + name + ": " + shown(wanted) + "\n  troupe       tells " + name + ": "
-                    + shown(heard)));
+                    + "\n  redis-server tells " + name + ": " + testing::shown(wanted) + "\n  troupe       tells "
+                    + name + ": " + testing::shown(heard)));
     }
   }
 }

@@ -1,7 +1,7 @@
 #include "tests/server/process/real_cluster.hpp"
 #include "tests/server/process/token_load.hpp"
-#include "tests/support/certificates.hpp"
 #include "tests/server/security/checks.hpp"
+#include "tests/support/certificates.hpp"
 #include "tests/support/free_ports.hpp"
 
 #include <arpa/inet.h>

@@ -1,8 +1,8 @@
 #include "actors/tls/pem.hpp"
 #include "tests/server/options/world.hpp"
 #include "tests/server/process/program.hpp"
-#include "tests/support/certificates.hpp"
 #include "tests/server/security/checks.hpp"
+#include "tests/support/certificates.hpp"
 
 using namespace troupe;
 using namespace troupe::testing;

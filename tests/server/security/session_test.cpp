@@ -1,7 +1,7 @@
 #include "actors/link/frame.hpp"
 #include "actors/tls/openssl.hpp"
-#include "tests/support/certificates.hpp"
 #include "tests/server/security/checks.hpp"
+#include "tests/support/certificates.hpp"
 
 using namespace troupe;
 using namespace troupe::testing;

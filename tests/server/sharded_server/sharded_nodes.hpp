@@ -49,9 +49,9 @@ inline nlohmann::json status_at(const endpoint& at) {
 }
 
 /// Runs a tool until it ends with `code` and prints `text`. An election or a silent node may have it refused at first.
-inline outcome await_tool_end(const endpoint& at, words command, int code, const std::string& text = {}) {
+inline program_end await_tool_end(const endpoint& at, words command, int code, const std::string& text = {}) {
   command.insert(command.end(), {"--at", to_string(at)});
-  outcome last;
+  program_end last;
   const auto ends_so = [&] {
     last = run_to_end(command, patience_for_moves);
     return last.end.words() == "exit code " + std::to_string(code) && has(last.out + last.err, text);
@@ -67,12 +67,12 @@ struct sharded_nodes : growing_cluster {
   }
 
   // These may wait for hundreds of moves.
-  outcome tool(std::uint64_t at, words command) {
+  program_end tool(std::uint64_t at, words command) {
     command.insert(command.end(), {"--at", to_string(node(at).client)});
     return run_to_end(command, patience_for_moves);
   }
   void await_all(std::uint64_t at) { require_end(tool(at, {"status", "--wait", "--timeout", "500s"}), 0); }
-  outcome await_end(std::uint64_t at, words command, int code, const std::string& text = {}) {
+  program_end await_end(std::uint64_t at, words command, int code, const std::string& text = {}) {
     return await_tool_end(node(at).client, std::move(command), code, text);
   }
 

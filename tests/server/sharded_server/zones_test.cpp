@@ -34,12 +34,12 @@ struct zoned_nodes : real_cluster {
     require_end(tool({"status", "--wait", "--timeout", "500s"}), 0);
   }
 
-  outcome tool(words command) {
+  program_end tool(words command) {
     command.insert(command.end(), {"--at", to_string(node(1).client)});
     return run_to_end(command, patience_for_moves);
   }
 
-  outcome await_end(words command, int code, const std::string& text) {
+  program_end await_end(words command, int code, const std::string& text) {
     return await_tool_end(node(1).client, std::move(command), code, text);
   }
 

@@ -12,7 +12,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-outcome sim(std::vector<std::string> flags) {
+program_end sim(std::vector<std::string> flags) {
   flags.insert(flags.begin(), "sim");
   return run_to_end(flags, 600s);
 }

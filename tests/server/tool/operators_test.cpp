@@ -1,10 +1,10 @@
-// Who may administer an embedded node, and `troupe` against each owning class. tests/release/examples/upgrade_test.py and
-// docs/develop/production.md use it with the lock service.
+// Who may administer an embedded node, and `troupe` against each owning class. tests/release/examples/upgrade_test.py
+// and docs/develop/production.md use it with the lock service.
 #include "tests/library/embedding/durable_hosts.hpp"
-#include "tests/support/network.hpp"
 #include "tests/library/replicated/nodes.hpp"
 #include "tests/support/certificates.hpp"
 #include "tests/support/http_get.hpp"
+#include "tests/support/network.hpp"
 #include "troupe/http.hpp"
 #include "troupe/shards.hpp"
 

@@ -10,10 +10,6 @@ using std::chrono::milliseconds;
 
 namespace {
 
-caf::strong_actor_ptr pointer(const auto& actor) {
-  return caf::actor_cast<caf::strong_actor_ptr>(actor);
-}
-
 } // namespace
 
 TEST_CASE("Q5: reads wait for a service that lags, of a leader just chosen or just restarted, too") {

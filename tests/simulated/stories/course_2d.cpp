@@ -20,11 +20,11 @@ course_options with_snapshots(bool reliable) {
   return options;
 }
 
-enum class fault { none, disconnect, crash };
+enum class snapshot_fault { none, disconnect, crash };
 
 /// The course of the first five: 30 times somebody is away while others go on, the log stays short, and who was away
 /// catches up.
-void trims_and_catches_up(std::uint64_t seed, bool reliable, fault what) {
+void trims_and_catches_up(std::uint64_t seed, bool reliable, snapshot_fault what) {
   course group{seed, with_snapshots(reliable)};
   group.one(group.random_command(), 3, true);
   auto leader = group.check_one_leader();
@@ -32,26 +32,26 @@ void trims_and_catches_up(std::uint64_t seed, bool reliable, fault what) {
     const bool leader_is_victim = i % 3 == 1;
     const auto victim = leader_is_victim ? leader : (leader + 1) % 3;
     const auto sender = leader_is_victim ? (leader + 1) % 3 : leader;
-    if (what == fault::disconnect)
+    if (what == snapshot_fault::disconnect)
       group.disconnect(victim);
-    else if (what == fault::crash)
+    else if (what == snapshot_fault::crash)
       group.crash(victim);
-    if (what != fault::none)
+    if (what != snapshot_fault::none)
       group.one(group.random_command(), 2, true);
     for (int n = 5 + group.random(10); n > 0; --n)
       (void)group.start(sender, group.random_command());
-    group.one(group.random_command(), what == fault::none ? 3 : 2, true);
+    group.one(group.random_command(), what == snapshot_fault::none ? 3 : 2, true);
     const auto bytes = group.largest_state_bytes();
     group.expect(bytes < most_state_bytes, "a server keeps " + std::to_string(bytes) + " bytes of log");
-    if (what == fault::none)
+    if (what == snapshot_fault::none)
       continue;
-    if (what == fault::crash)
+    if (what == snapshot_fault::crash)
       group.restart(victim);
     group.connect(victim);
     group.one(group.random_command(), 3, true);
     leader = group.check_one_leader();
   }
-  if (what == fault::disconnect)
+  if (what == snapshot_fault::disconnect)
     group.expect(group.installed() > 0, "nobody was ever sent a snapshot");
   group.end();
 }
@@ -59,23 +59,23 @@ void trims_and_catches_up(std::uint64_t seed, bool reliable, fault what) {
 } // namespace
 
 TEST_CASE("2D-1: logs are trimmed behind snapshots") {
-  over_seeds([](std::uint64_t seed) { trims_and_catches_up(seed, true, fault::none); });
+  over_seeds([](std::uint64_t seed) { trims_and_catches_up(seed, true, snapshot_fault::none); });
 }
 
 TEST_CASE("2D-2: who was cut off catches up by a snapshot") {
-  over_seeds([](std::uint64_t seed) { trims_and_catches_up(seed, true, fault::disconnect); });
+  over_seeds([](std::uint64_t seed) { trims_and_catches_up(seed, true, snapshot_fault::disconnect); });
 }
 
 TEST_CASE("2D-3: who was cut off catches up by a snapshot over a lossy network") {
-  over_seeds([](std::uint64_t seed) { trims_and_catches_up(seed, false, fault::disconnect); });
+  over_seeds([](std::uint64_t seed) { trims_and_catches_up(seed, false, snapshot_fault::disconnect); });
 }
 
 TEST_CASE("2D-4: who crashed catches up by a snapshot") {
-  over_seeds([](std::uint64_t seed) { trims_and_catches_up(seed, true, fault::crash); });
+  over_seeds([](std::uint64_t seed) { trims_and_catches_up(seed, true, snapshot_fault::crash); });
 }
 
 TEST_CASE("2D-5: who crashed catches up by a snapshot over a lossy network") {
-  over_seeds([](std::uint64_t seed) { trims_and_catches_up(seed, false, fault::crash); });
+  over_seeds([](std::uint64_t seed) { trims_and_catches_up(seed, false, snapshot_fault::crash); });
 }
 
 TEST_CASE("2D-6: after a crash of all, indices go on where they were") {

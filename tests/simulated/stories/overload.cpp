@@ -11,10 +11,6 @@ using std::chrono::milliseconds;
 
 namespace {
 
-caf::strong_actor_ptr pointer(const auto& actor) {
-  return caf::actor_cast<caf::strong_actor_ptr>(actor);
-}
-
 std::uint64_t busy(client_group& clients, operation what) {
   return clients.ledger().tally(what).refused_with(refusal::busy);
 }

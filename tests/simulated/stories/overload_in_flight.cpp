@@ -66,7 +66,7 @@ private:
   }
 };
 
-constexpr std::size_t padding = 80;
+constexpr std::size_t flight_padding = 80;
 
 /// Followers' disks hang, so nothing that brings entries is answered, while a leader takes command after command.
 /// Returns what was on its way to the follower that was sent most.
@@ -78,7 +78,7 @@ unanswered pile_up(client_group& clients, traffic& seen) {
   for (int server = 0; server < 3; ++server)
     group.node(server).valve().stalled = server != leader;
   for (int i = 0; i < 60; ++i) {
-    clients.command(leader, 1 + group.random(4), padding);
+    clients.command(leader, 1 + group.random(4), flight_padding);
     group.sleep(milliseconds{1});
   }
   unanswered most;

@@ -1,4 +1,5 @@
 // Slow disks, slow services, load, and the end of a peer.
+#include "tests/support/clients.hpp"
 #include "tests/support/course.hpp"
 #include "tests/support/seeds.hpp"
 
@@ -12,10 +13,6 @@ using namespace std::chrono_literals;
 using std::chrono::milliseconds;
 
 namespace {
-
-caf::strong_actor_ptr pointer(const auto& actor) {
-  return caf::actor_cast<caf::strong_actor_ptr>(actor);
-}
 
 } // namespace
 

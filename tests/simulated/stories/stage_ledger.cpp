@@ -16,9 +16,9 @@ struct bad_habits {
 };
 
 /// Counts what it is told to add, and can be made to go wrong.
-class counter final : public state_machine {
+class ledger_counter final : public state_machine {
 public:
-  explicit counter(bad_habits habits) : habits_{habits} {}
+  explicit ledger_counter(bad_habits habits) : habits_{habits} {}
 
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
     for (const auto& each : commands) {
@@ -42,7 +42,7 @@ private:
   long long value_ = 0;
 };
 
-constexpr peer_id one{1}, two{2};
+constexpr peer_id first_node{1}, second_node{2};
 
 /// Clients, nodes and their judge.
 class court {
@@ -59,7 +59,7 @@ public:
   asked adds(int n) { return asks(operation::command, std::to_string(n)); }
 
   std::shared_ptr<state_machine> machine(peer_id node, bad_habits habits = {}) {
-    return watch(std::make_shared<counter>(habits), ledger, node);
+    return watch(std::make_shared<ledger_counter>(habits), ledger, node);
   }
 
   /// A node applies a command as the next of its log; returns the answer.
@@ -98,8 +98,8 @@ public:
 
 TEST_CASE("The ledger has nothing against a history as it should be, with a restart, a snapshot and lost answers") {
   court here;
-  auto first = here.machine(one);
-  auto second = here.machine(two);
+  auto first = here.machine(first_node);
+  auto second = here.machine(second_node);
   const auto a = here.adds(1), b = here.adds(2), never_answered = here.adds(3), in_vain = here.adds(4);
   const auto heard = here.apply(*first, a, 1);
   here.hears(a, heard);
@@ -116,7 +116,7 @@ TEST_CASE("The ledger has nothing against a history as it should be, with a rest
   const auto c = here.adds(5);
   (void)here.apply(*second, c, 5);
   here.hears(c, here.apply(*first, c, 5));
-  auto reborn = here.machine(two);
+  auto reborn = here.machine(second_node);
   (void)here.apply(*reborn, a, 1);
   (void)here.apply(*reborn, b, 3);
   CHECK(here.broken() == "");
@@ -129,8 +129,8 @@ TEST_CASE("The ledger has nothing against a history as it should be, with a rest
 
 TEST_CASE("The ledger finds a stale read: an answer from behind a command had come before it was asked") {
   court here;
-  auto fresh = here.machine(one);
-  auto stale = here.machine(two);
+  auto fresh = here.machine(first_node);
+  auto stale = here.machine(second_node);
   const auto a = here.adds(1);
   const auto answer = here.apply(*fresh, a, 1);
   const auto early = here.asks(operation::query, "");
@@ -151,8 +151,8 @@ TEST_CASE("The ledger finds a stale read: an answer from behind a command had co
 
 TEST_CASE("The ledger finds a read that goes back behind another read") {
   court here;
-  auto fresh = here.machine(one);
-  auto stale = here.machine(two);
+  auto fresh = here.machine(first_node);
+  auto stale = here.machine(second_node);
   (void)here.apply(*fresh, here.adds(1), 1); // Nobody was told of it but by the first query.
   const auto first = here.asks(operation::query, "");
   here.hears(first, here.query(*fresh, first));
@@ -163,7 +163,7 @@ TEST_CASE("The ledger finds a read that goes back behind another read") {
 
 TEST_CASE("The ledger finds a command that takes effect before something its client had seen") {
   court here;
-  auto node = here.machine(one);
+  auto node = here.machine(first_node);
   const auto a = here.adds(1);
   const auto early = here.apply(*node, a, 1);
   const auto b = here.adds(2);
@@ -177,7 +177,7 @@ TEST_CASE("The ledger finds a command that takes effect before something its cli
 
 TEST_CASE("The ledger finds a command that is applied twice") {
   court here;
-  auto node = here.machine(one);
+  auto node = here.machine(first_node);
   const auto a = here.adds(1);
   (void)here.apply(*node, a, 1);
   (void)here.apply(*node, a, 2);
@@ -187,7 +187,7 @@ TEST_CASE("The ledger finds a command that is applied twice") {
 TEST_CASE("The ledger finds a command that is applied though its client was told that it certainly is not") {
   for (const bool refused_first : {true, false}) {
     court here;
-    auto node = here.machine(one);
+    auto node = here.machine(first_node);
     const auto a = here.adds(1);
     if (refused_first)
       here.ledger.is_refused(a.id, refusal::busy, instant{});
@@ -200,8 +200,8 @@ TEST_CASE("The ledger finds a command that is applied though its client was told
 
 TEST_CASE("The ledger finds nodes that answer differently") {
   court here;
-  auto honest = here.machine(one);
-  auto other = here.machine(two, {.answers_by_itself = true});
+  auto honest = here.machine(first_node);
+  auto other = here.machine(second_node, {.answers_by_itself = true});
   const auto a = here.adds(1);
   (void)here.apply(*honest, a, 1);
   (void)here.apply(*other, a, 1);
@@ -211,8 +211,8 @@ TEST_CASE("The ledger finds nodes that answer differently") {
 
 TEST_CASE("The ledger finds nodes that come to different states and answer the same") {
   court here;
-  auto honest = here.machine(one);
-  auto other = here.machine(two, {.drifts = true});
+  auto honest = here.machine(first_node);
+  auto other = here.machine(second_node, {.drifts = true});
   const auto a = here.adds(1);
   (void)here.apply(*honest, a, 1);
   (void)here.apply(*other, a, 1);
@@ -223,9 +223,9 @@ TEST_CASE(
     "The ledger finds a state that differs when it was saved and loaded, at a start and when it was built aside") {
   for (const bool aside : {false, true}) {
     court here;
-    auto honest = here.machine(one);
+    auto honest = here.machine(first_node);
     (void)here.apply(*honest, here.adds(7), 1);
-    auto forgetful = here.machine(two, {.forgets_on_load = true});
+    auto forgetful = here.machine(second_node, {.forgets_on_load = true});
     auto saved = honest->save();
     if (aside)
       forgetful->build(*saved)->take_place();
@@ -237,8 +237,8 @@ TEST_CASE(
 
 TEST_CASE("The ledger finds nodes that apply in another order, and one that leaves something out") {
   court here;
-  auto first = here.machine(one);
-  auto second = here.machine(two);
+  auto first = here.machine(first_node);
+  auto second = here.machine(second_node);
   const auto a = here.adds(1), b = here.adds(2);
   (void)here.apply(*first, a, 1);
   (void)here.apply(*first, b, 2);
@@ -258,7 +258,7 @@ TEST_CASE("The ledger finds nodes that apply in another order, and one that leav
 
 TEST_CASE("The ledger finds a command that nobody asked for") {
   court here;
-  auto node = here.machine(one);
+  auto node = here.machine(first_node);
   SUBCASE("one that no client made") {
     (void)here.apply(*node, {operation_id{1}, std::string(8, '\0') + "5"}, 1);
     CHECK(here.finds("a command is applied at index 1 that nobody has asked for"));
@@ -271,7 +271,7 @@ TEST_CASE("The ledger finds a command that nobody asked for") {
 
 TEST_CASE("The ledger finds an operation that ends twice, and one that is given the answer to another") {
   court here;
-  auto node = here.machine(one);
+  auto node = here.machine(first_node);
   const auto a = here.adds(1), b = here.adds(2);
   const auto answer = here.apply(*node, a, 1);
   SUBCASE("two answers") {
@@ -312,7 +312,7 @@ TEST_CASE("The ledger names the operation that has waited longest, and none that
   here.ledger.is_refused(a.id, refusal::uncertain, instant{});
   here.ledger.is_cut_off(b.id);
   CHECK(here.ledger.overdue(instant{} + 6s, 5s)->find("command 3") != std::string::npos);
-  auto node = here.machine(one);
+  auto node = here.machine(first_node);
   here.hears(c, here.apply(*node, c, 1));
   CHECK_FALSE(here.ledger.overdue(instant{} + 6s, 5s));
   CHECK(here.broken() == "");

@@ -89,7 +89,8 @@ TEST_CASE("who was started with another list, in another cluster, or as another 
   CHECK(one.says("node 2 (b:2) was started with the nodes 2, this node with 1,2,3"));
   CHECK_FALSE(one.hears(2, 2, {founding_step::founded, {{peer_id{2}, disk(2)}}}).note);
   CHECK(one.says("node 2 (b:2) has founded a cluster with the nodes 2, this node"));
-  CHECK(one.says("keep that cluster's data. To join it, stop this node, call change_members at a member to add node 1 a:1,"));
+  CHECK(one.says(
+      "keep that cluster's data. To join it, stop this node, call change_members at a member to add node 1 a:1,"));
   CHECK(one.says("If it has a ticket already, only config.ticket is missing"));
   CHECK_FALSE(one.hears(2, 2, {founding_step::founded, {{peer_id{1}, disk(1)}, {peer_id{2}, disk(2)}}}).note);
   CHECK(one.says("with the nodes 1,2, this node with 1,2,3: give this node that cluster's list of peers"));

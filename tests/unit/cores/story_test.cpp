@@ -31,7 +31,7 @@ std::vector<std::string> lines_with(const std::string& story, std::string_view w
   return lines;
 }
 
-bool contains(const std::string& story, std::string_view words) {
+bool story_has(const std::string& story, std::string_view words) {
   return story.find(words) != story.npos;
 }
 
@@ -52,8 +52,8 @@ TEST_CASE("A message and its hearing are one line, with the time between") {
   run.at(13.2).hears(message);
   const auto told = events_of(tell(run.events()));
   REQUIRE(told.size() == 1);
-  CHECK(contains(told[0], "1 -> 3"));
-  CHECK(contains(told[0], "t2   append #7 after 4@2 +3 commit=4  (heard +3.2 ms)"));
+  CHECK(story_has(told[0], "1 -> 3"));
+  CHECK(story_has(told[0], "t2   append #7 after 4@2 +3 commit=4  (heard +3.2 ms)"));
 }
 
 TEST_CASE("A message that is lost says so, and why") {
@@ -61,7 +61,7 @@ TEST_CASE("A message that is lost says so, and why") {
   run.loses(run.sends(1, 3, 2, played::append(7, 4, 2, 3, 4)), "the way is cut");
   const auto told = events_of(tell(run.events()));
   REQUIRE(told.size() == 1);
-  CHECK(contains(told[0], "(lost: the way is cut)"));
+  CHECK(story_has(told[0], "(lost: the way is cut)"));
 }
 
 TEST_CASE("The same words to several at once are one line, with the fate of each") {
@@ -72,8 +72,8 @@ TEST_CASE("The same words to several at once are one line, with the fate of each
   run.at(9).hears(to_2);
   const auto told = events_of(tell(run.events()));
   REQUIRE(told.size() == 1);
-  CHECK(contains(told[0], "1 -> 2 3"));
-  CHECK(contains(told[0], "(2 heard +4 ms; 3 lost)"));
+  CHECK(story_has(told[0], "1 -> 2 3"));
+  CHECK(story_has(told[0], "(2 heard +4 ms; 3 lost)"));
 }
 
 TEST_CASE("A message that is overtaken at its receiver is told again where it is heard") {
@@ -84,9 +84,9 @@ TEST_CASE("A message that is overtaken at its receiver is told again where it is
   run.at(200).hears(slow);
   const auto told = events_of(tell(run.events()));
   REQUIRE(told.size() == 4);
-  CHECK(contains(told[0], "(heard +190 ms, below)"));
-  CHECK(contains(told[3], "2 <- 1"));
-  CHECK(contains(told[3], "hears append #7 after 4@2 +3 commit=4  (sent 190 ms before)"));
+  CHECK(story_has(told[0], "(heard +190 ms, below)"));
+  CHECK(story_has(told[3], "2 <- 1"));
+  CHECK(story_has(told[3], "hears append #7 after 4@2 +3 commit=4  (sent 190 ms before)"));
 }
 
 TEST_CASE("A duplicate is told as heard twice, and a message without an end as on its way") {
@@ -97,8 +97,8 @@ TEST_CASE("A duplicate is told as heard twice, and a message without an end as o
   run.at(13).sends(1, 2, 2, played::append(8, 7, 2, 1, 4));
   const auto told = events_of(tell(run.events()));
   REQUIRE(told.size() == 2);
-  CHECK(contains(told[0], "(heard +1 ms, heard +2 ms)"));
-  CHECK(contains(told[1], "(on its way at the end)"));
+  CHECK(story_has(told[0], "(heard +1 ms, heard +2 ms)"));
+  CHECK(story_has(told[1], "(on its way at the end)"));
 }
 
 SCENARIO("heartbeats with nothing new are one line") {
@@ -109,15 +109,15 @@ SCENARIO("heartbeats with nothing new are one line") {
       CHECK(lines_with(story, "append #").size() == 2);
       const auto folded = lines_with(story, "heartbeats");
       REQUIRE(folded.size() == 1);
-      CHECK(contains(folded[0], "1 -> 2 3"));
-      CHECK(contains(folded[0], "12 heartbeats until 410 ms, all answered"));
+      CHECK(story_has(folded[0], "1 -> 2 3"));
+      CHECK(story_has(folded[0], "12 heartbeats until 410 ms, all answered"));
     }
     THEN("all are told to those who want to hear all") {
       story_options all;
       all.fold = false;
       const auto told = events_of(tell(run.events(), all));
       const auto heartbeats = std::count_if(told.begin(), told.end(), [](const auto& line) {
-        return contains(line, "append #") || contains(line, "appended #");
+        return story_has(line, "append #") || story_has(line, "appended #");
       });
       CHECK(heartbeats == 7 * 2 * 2);
     }
@@ -133,7 +133,7 @@ SCENARIO("heartbeats with nothing new are one line") {
     THEN("the line says who") {
       const auto folded = lines_with(tell(run.events()), "heartbeats");
       REQUIRE(folded.size() == 1);
-      CHECK(contains(folded[0], "8 heartbeats until 200 ms: 2 answered all 4; 3 did not hear any of 4"));
+      CHECK(story_has(folded[0], "8 heartbeats until 200 ms: 2 answered all 4; 3 did not hear any of 4"));
     }
   }
   GIVEN("a heartbeat that is refused") {
@@ -145,8 +145,8 @@ SCENARIO("heartbeats with nothing new are one line") {
     THEN("it is told, and so is the refusal") {
       const auto story = tell(run.events());
       CHECK(lines_with(story, "1 heartbeat,").size() == 1);
-      CHECK(contains(story, "append #9"));
-      CHECK(contains(story, "refused #9"));
+      CHECK(story_has(story, "append #9"));
+      CHECK(story_has(story, "refused #9"));
     }
   }
   GIVEN("a heartbeat that moves the commit index") {
@@ -154,7 +154,7 @@ SCENARIO("heartbeats with nothing new are one line") {
     run.beats(1, 2, 3);
     run.says(1, 2, 3, played::append(9, 4, 2, 0, 5));
     THEN("it is told") {
-      CHECK(contains(tell(run.events()), "append #9"));
+      CHECK(story_has(tell(run.events()), "append #9"));
     }
   }
   GIVEN("a heartbeat of an old leader that reaches a node in a new term") {
@@ -174,7 +174,7 @@ TEST_CASE("Nothing that cannot be folded is lost, in whatever way a run is told"
   const auto story = tell(run.events());
   for (const auto& event : run.events())
     if (event.content.kind == message_kind::vote)
-      CHECK(contains(story, event.words));
+      CHECK(story_has(story, event.words));
   CHECK(lines_with(story, "STARTS: life 1").size() == 3);
   CHECK(lines_with(story, "CRASHES: power lost").size() == 1);
   CHECK(lines_with(story, "LEADS term 3").size() == 1);
@@ -204,9 +204,9 @@ TEST_CASE("The broken promise comes last, whatever was to be told") {
     const auto story = tell(run.events(), options);
     CHECK(lines_with(story, words).size() == 1);
     const auto lines = lines_of(story);
-    CHECK(contains(lines[lines.size() - 4], "BROKEN at 701.25 ms, by node 2, in term 4"));
-    CHECK(contains(lines[lines.size() - 3], words));
-    CHECK(contains(lines[lines.size() - 2], "had heard, 0.25 ms before, from node 3: I do round=2"));
+    CHECK(story_has(lines[lines.size() - 4], "BROKEN at 701.25 ms, by node 2, in term 4"));
+    CHECK(story_has(lines[lines.size() - 3], words));
+    CHECK(story_has(lines[lines.size() - 2], "had heard, 0.25 ms before, from node 3: I do round=2"));
   }
 }
 
@@ -224,10 +224,10 @@ SCENARIO("a part of a run is told") {
     options.last = 3;
     const auto story = tell(run.events(), options);
     THEN("there are three, and the number of those left out") {
-      CHECK(contains(story, "lines before this left out)"));
+      CHECK(story_has(story, "lines before this left out)"));
       const auto told = events_of(story);
       REQUIRE(told.size() == 3);
-      CHECK(contains(told[2], "LEADS term 4"));
+      CHECK(story_has(told[2], "LEADS term 4"));
     }
   }
   GIVEN("a window of time") {
@@ -236,8 +236,8 @@ SCENARIO("a part of a run is told") {
     options.until = 500ms;
     const auto told = events_of(tell(run.events(), options));
     THEN("nothing else is told") {
-      CHECK(contains(told.front(), "I do round=1"));
-      CHECK(contains(told.back(), "CRASHES"));
+      CHECK(story_has(told.front(), "I do round=1"));
+      CHECK(story_has(told.back(), "CRASHES"));
     }
   }
   GIVEN("one node") {
@@ -247,10 +247,10 @@ SCENARIO("a part of a run is told") {
     with_all.add(kind::strikes, 0, "all ways lose one message in ten");
     const auto story = tell(with_all.events(), options);
     THEN("only what it has a part in is told, and what befalls all") {
-      CHECK_FALSE(contains(story, "I do round=1"));
-      CHECK_FALSE(contains(story, "CRASHES"));
-      CHECK(contains(story, "I do round=2"));
-      CHECK(contains(story, "FAULT: all ways lose one message in ten"));
+      CHECK_FALSE(story_has(story, "I do round=1"));
+      CHECK_FALSE(story_has(story, "CRASHES"));
+      CHECK(story_has(story, "I do round=2"));
+      CHECK(story_has(story, "FAULT: all ways lose one message in ten"));
     }
   }
 }
@@ -261,7 +261,7 @@ TEST_CASE("A story begins with its heading and with who led") {
   const auto lines = lines_of(tell(a_short_run().events(), options));
   CHECK(lines[0] == "three nodes, seed 7");
   CHECK(lines[1] == "plan: one crash");
-  CHECK(contains(lines[4], "node 1, term 3, last spoke as leader at 410 ms"));
+  CHECK(story_has(lines[4], "node 1, term 3, last spoke as leader at 410 ms"));
 }
 
 TEST_CASE("A client's answer says how long it took") {
@@ -270,15 +270,15 @@ TEST_CASE("A client's answer says how long it took") {
   run.at(24.5).add(kind::tells, 1, "done", 0, 0, 900);
   const auto told = events_of(tell(run.events()));
   REQUIRE(told.size() == 2);
-  CHECK(contains(told[0], "client asks: put x = 1"));
-  CHECK(contains(told[1], "client is told: done  (asked 14.5 ms before)"));
+  CHECK(story_has(told[0], "client asks: put x = 1"));
+  CHECK(story_has(told[1], "client is told: done  (asked 14.5 ms before)"));
 }
 
 TEST_CASE("No words reach into the terminal or into another line") {
   played run;
   run.add(kind::asks, 1, "put \x1b[31m = two\nlines \xff and \xe2\x80\xae backwards");
   const auto story = tell(run.events());
-  CHECK(contains(story, R"(put \x1b[31m = two\x0alines \xff and \u{202e} backwards)"));
+  CHECK(story_has(story, R"(put \x1b[31m = two\x0alines \xff and \u{202e} backwards)"));
   CHECK(story.find('\x1b') == story.npos);
   CHECK(printable("caf\xc3\xa9 \xe2\x86\x92 \xf0\x9f\x8e\xad") == "caf\xc3\xa9 \xe2\x86\x92 \xf0\x9f\x8e\xad");
   CHECK(printable("\xc0\xaf \xed\xa0\x80 \xc2\x85") == R"(\xc0\xaf \xed\xa0\x80 \u{0085})");
@@ -308,8 +308,8 @@ TEST_CASE("A trace that begins late, or whose ends have no beginnings, is told a
   late.push_back({6ms, kind::loses, peer_id{2}, peer_id{1}, term_number{3}, 78, "appended #1 match=0"});
   const auto told = events_of(tell(late));
   REQUIRE(told.size() == 2);
-  CHECK(contains(told[0], "2 <- 1    t3   hears append #1 after 0@0 +0 commit=0"));
-  CHECK(contains(told[1], "2 -> 1    t3   lost: appended #1 match=0"));
+  CHECK(story_has(told[0], "2 <- 1    t3   hears append #1 after 0@0 +0 commit=0"));
+  CHECK(story_has(told[1], "2 -> 1    t3   lost: appended #1 match=0"));
 }
 
 TEST_CASE("Equal runs have equal stories") {

@@ -39,7 +39,7 @@ private:
   std::size_t times_;
 };
 
-struct somebody {
+struct named_client {
   int name = 0;
   log_index first;
   std::uint32_t count = 0;
@@ -50,7 +50,7 @@ struct somebody {
 
 TEST_CASE("every awaited run gets its own answers, in order - what nobody awaits is applied all the same") {
   echo machine{1};
-  entries_workload<somebody> load{{batch(1, 1, {"a", "b", "c"}), batch(1, 4, {"d", "e"})},
+  entries_workload<named_client> load{{batch(1, 1, {"a", "b", "c"}), batch(1, 4, {"d", "e"})},
                                   {{1, log_index{2}, 1, 7}, {2, log_index{3}, 2, 0}}};
   std::vector<std::string> heard;
   while (!load.is_done()) {
@@ -66,7 +66,7 @@ TEST_CASE("every awaited run gets its own answers, in order - what nobody awaits
 
 TEST_CASE("large answers come in portions of about a megabyte, with rising offsets") {
   echo machine{300'000};
-  entries_workload<somebody> load{{batch(1, 1, {"a", "b", "c", "d", "e", "f", "g", "h", "i"})},
+  entries_workload<named_client> load{{batch(1, 1, {"a", "b", "c", "d", "e", "f", "g", "h", "i"})},
                                   {{1, log_index{1}, 9, 100}}};
   std::uint32_t next = 100;
   while (!load.is_done()) {
@@ -80,7 +80,7 @@ TEST_CASE("large answers come in portions of about a megabyte, with rising offse
   entry_block_builder block;
   for (int i = 0; i < 9; ++i)
     block.add(entry_kind::command, "q");
-  query_workload<somebody> queries{block.take(), {1, {}, 9, 5}};
+  query_workload<named_client> queries{block.take(), {1, {}, 9, 5}};
   int portions = 0;
   for (next = 5; !queries.is_done(); ++portions) {
     const auto portion = queries.advance(machine);
@@ -93,7 +93,7 @@ TEST_CASE("large answers come in portions of about a megabyte, with rising offse
 
 TEST_CASE("what a stop leaves unanswered is known, each from the first missing answer on") {
   echo machine{600'000};
-  entries_workload<somebody> load{{batch(1, 1, {"a", "b", "c", "d", "e"})},
+  entries_workload<named_client> load{{batch(1, 1, {"a", "b", "c", "d", "e"})},
                                   {{1, log_index{1}, 3, 10}, {2, log_index{5}, 1, 0}}};
   (void)load.advance(machine); // Two answers fill a portion.
   const auto left = load.unanswered();
@@ -105,7 +105,7 @@ TEST_CASE("what a stop leaves unanswered is known, each from the first missing a
   entry_block_builder block;
   for (int i = 0; i < 3; ++i)
     block.add(entry_kind::command, "q");
-  query_workload<somebody> queries{block.take(), {1, {}, 3, 5}};
+  query_workload<named_client> queries{block.take(), {1, {}, 3, 5}};
   (void)queries.advance(machine);
   CHECK(queries.unanswered().offset == 7);
 }

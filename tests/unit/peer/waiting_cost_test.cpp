@@ -1,8 +1,8 @@
 // An operation costs the same however many others wait, and their number is bounded.
 #include "actors/requests/node_session.hpp"
 #include "messages/wire.hpp"
-#include "tests/unit/cores/lone_peer.hpp"
 #include "tests/support/instruction_count.hpp"
+#include "tests/unit/cores/lone_peer.hpp"
 
 #include <deque>
 

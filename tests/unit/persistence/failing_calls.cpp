@@ -28,22 +28,22 @@ struct plan {
   std::optional<system_call> also;
 };
 
-thread_local plan mine;
+thread_local plan own_plan;
 
 /// The fault that this call meets; nothing if it is to be passed on.
 std::optional<fault> turn_of(system_call which) {
-  if (mine.notes)
-    mine.noted.push_back(which);
-  if (mine.also == which) {
-    mine.also.reset();
+  if (own_plan.notes)
+    own_plan.noted.push_back(which);
+  if (own_plan.also == which) {
+    own_plan.also.reset();
     return fault::io_error;
   }
-  if (mine.left == 0 || --mine.left > 0)
+  if (own_plan.left == 0 || --own_plan.left > 0)
     return std::nullopt;
-  mine.has_failed = true;
-  if (mine.what == fault::torn)
-    mine.also = which;
-  return mine.what;
+  own_plan.has_failed = true;
+  if (own_plan.what == fault::torn)
+    own_plan.also = which;
+  return own_plan.what;
 }
 
 int number_of(fault what) {
@@ -165,28 +165,28 @@ std::vector<fault> faults_of(system_call which) {
 }
 
 void note_calls() {
-  mine = {};
-  mine.notes = true;
+  own_plan = {};
+  own_plan.notes = true;
 }
 
 const std::vector<system_call>& noted_calls() {
-  return mine.noted;
+  return own_plan.noted;
 }
 
 void leave_calls_alone() {
-  mine.notes = false;
-  mine.left = 0;
-  mine.also.reset();
+  own_plan.notes = false;
+  own_plan.left = 0;
+  own_plan.also.reset();
 }
 
 void fail_call(std::size_t nth, fault what) {
-  mine = {};
-  mine.left = nth;
-  mine.what = what;
+  own_plan = {};
+  own_plan.left = nth;
+  own_plan.what = what;
 }
 
 bool has_failed() {
-  return mine.has_failed;
+  return own_plan.has_failed;
 }
 
 } // namespace troupe::test

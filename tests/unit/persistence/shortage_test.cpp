@@ -1,9 +1,9 @@
 // The process runs out of file descriptors, or meets its limit on file sizes. The disk itself is sound.
 #include "persistence/replica_directory.hpp"
+#include "tests/support/resource_limit.hpp"
 #include "tests/unit/persistence/operations.hpp"
 #include "tests/unit/persistence/real_directory.hpp"
 #include "tests/unit/persistence/snapshots.hpp"
-#include "tests/support/resource_limit.hpp"
 #include "troupe/durable_log.hpp"
 
 #include <doctest/doctest.h>

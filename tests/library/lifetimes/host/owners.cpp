@@ -59,8 +59,8 @@ void on_passing_thread(const std::function<void()>& work) {
 /// Its destructor returns only if Troupe has left nothing on any thread.
 struct programs_system {
   programs_system() {
-    config.set("scheduler.policy", caf::atom("sharing"));
-    config.set("scheduler.max-threads", 2U);
+    troupe::compat::set_policy(config, "sharing");
+    troupe::compat::set(config, "scheduler.max-threads", 2);
     if (variable("STORAGE") == "static, with its actor system made by main")
       system.emplace(config);
     else

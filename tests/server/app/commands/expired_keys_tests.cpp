@@ -16,16 +16,16 @@ public:
   /// An entry of that time.
   std::string writes(std::int64_t now, const std::vector<std::string_view>& words) {
     all_.begin_entry(++index_, now);
-    return carry_out({}, words, true);
+    return apply_one({}, words, true);
   }
   std::string reads(std::uint64_t seed, const std::vector<std::string_view>& words) {
     commands::call_header header;
     header.seed = seed;
-    return carry_out(header, words, false);
+    return apply_one(header, words, false);
   }
 
 private:
-  std::string carry_out(const commands::call_header& header, const std::vector<std::string_view>& words,
+  std::string apply_one(const commands::call_header& header, const std::vector<std::string_view>& words,
                         bool may_write) {
     std::string reply;
     commands::execute(all_, header, words, may_write, reply);

@@ -260,7 +260,7 @@ TEST_CASE("a snapshot brings streams back as they were, empty ones and what grou
     std::string content;
     append_opcode(content, opcode::call);
     troupe::commands::append_call(content, {}, words);
-    return troupe::testing::carry_out(machine, content);
+    return troupe::testing::apply_one(machine, content);
   };
   store original;
   for (const auto* id : {"1-1", "2-1", "3-1", "4-*"})

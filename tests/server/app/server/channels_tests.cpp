@@ -254,18 +254,18 @@ TEST_CASE("channels: DEBUG RELOAD keeps subscribers and cluster settings") {
 TEST_CASE("channels: only commands that need the log raise the feature level") {
   studio node;
   node.core.node().level = 1;
-  CHECK(node.ask("PUBSUB NUMPAT\r\nUNSUBSCRIBE").starts_with(":0\r\n*3"));
+  CHECK(node.ask("UNSUBSCRIBE").starts_with("*3"));
   CHECK(node.ask("CONFIG SET stream-node-max-entries 5 notify-keyspace-events \"\"") == "+OK\r\n");
   CHECK(node.ask("SUBSCRIBE +sdown\r\nPSUBSCRIBE [-+]odown\r\nPING\r\nRESET").ends_with("+RESET\r\n"));
   CHECK(node.batches.empty());
   CHECK(node.wanted_levels.empty());
   for (const std::string each :
-       {"SUBSCRIBE news", "PSUBSCRIBE *", "PUBLISH a b", "CONFIG SET notify-keyspace-events Ex"})
+       {"SUBSCRIBE news", "PSUBSCRIBE *", "PUBLISH a b", "PUBSUB NUMPAT", "CONFIG SET notify-keyspace-events Ex"})
     CHECK(node.does(node.client_comes(), each + "\r\n").empty());
-  CHECK(node.wanted_levels == std::vector<feature_level>(4, 2));
+  CHECK(node.wanted_levels == std::vector<feature_level>(5, 2));
   node.core.node().promised = 2;
   CHECK(node.ask("CONFIG SET stream-node-max-entries 6").empty());
-  CHECK(node.wanted_levels.size() == 5);
+  CHECK(node.wanted_levels.size() == 6);
 }
 
 } // namespace troupe::resp::channels_tests

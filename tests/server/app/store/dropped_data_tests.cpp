@@ -59,7 +59,7 @@ TEST_CASE("Dropped data of many shards share one slice, and all are freed in the
   std::vector<kv::record> records;
   for (shard_id id = 0; id < 50; ++id) {
     auto& store = kv::store_of(*shards.emplace_back(factory->make(id)));
-    testing::carry_out(store, store_applier::call_of(store_applier::with_numbers({"MSET"}, 400)));
+    testing::apply_one(store, store_applier::call_of(store_applier::with_numbers({"MSET"}, 400)));
     store.state().all.at(0).keys().walk_from(0, [&](std::uint64_t, const kv::record& each, bool) {
       records.push_back(each);
       return true;
@@ -71,7 +71,7 @@ TEST_CASE("Dropped data of many shards share one slice, and all are freed in the
     const drop_queue::scope slice{queue};
     drop_queue::spend(drop_queue::slice_work);
     for (const auto& each : shards)
-      testing::carry_out(kv::store_of(*each), store_applier::call_of({"FLUSHALL"}));
+      testing::apply_one(kv::store_of(*each), store_applier::call_of({"FLUSHALL"}));
   }
   CHECK(freed() == 0);
   queue.free_all();

@@ -23,7 +23,7 @@ struct replica {
     auto content = std::string{};
     kv::append_opcode(content, kv::opcode::call);
     commands::append_call(content, header, words);
-    return testing::carry_out(store, content);
+    return testing::apply_one(store, content);
   }
   std::string encoding(std::string_view key) {
     auto content = std::string{};

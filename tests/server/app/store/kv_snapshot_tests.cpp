@@ -13,7 +13,7 @@ constexpr std::size_t opening_bytes = 20; // The magic, how many, the state hash
 store of_keys(const std::vector<std::string>& keys) {
   auto made = store{};
   for (const auto& key : keys)
-    carry_out(made, encoded(opcode::set, {key, "value"}));
+    apply_one(made, encoded(opcode::set, {key, "value"}));
   return made;
 }
 
@@ -50,19 +50,19 @@ std::vector<std::string> entries_of(std::string_view snapshot) {
 TEST_CASE("a snapshot stays as it was while commands go on, and loads back whole however it is cut") {
   auto original = store{};
   for (int i = 0; i < 20000; ++i)
-    carry_out(original,
+    apply_one(original,
               encoded(opcode::set, {"key" + std::to_string(i), std::string(static_cast<std::size_t>(i % 50), 'v')}));
   const auto expected = dump(original);
 
   const auto view = original.save();
-  carry_out(original, encoded(opcode::del, {"key1"}));
+  apply_one(original, encoded(opcode::del, {"key1"}));
   auto chunks = std::vector<std::string>{};
   for (auto chunk = view->next_chunk(); !chunk.empty(); chunk = view->next_chunk())
     chunks.push_back(chunk);
   CHECK_GT(chunks.size(), 1);
 
   auto loaded = store{};
-  carry_out(loaded, encoded(opcode::set, {"gone", "after the load"}));
+  apply_one(loaded, encoded(opcode::set, {"gone", "after the load"}));
   auto as_written = chunk_list{chunks};
   loaded.load(as_written);
   CHECK_EQ(dump(loaded), expected);
@@ -83,8 +83,8 @@ TEST_CASE("a snapshot stays as it was while commands go on, and loads back whole
 TEST_CASE("a snapshot comes in chunks of one size, whatever the size of a value") {
   auto original = store{};
   for (const std::size_t size : {0u, 1u, 262143u, 262144u, 262145u, 16777216u})
-    carry_out(original, encoded(opcode::set, {"of " + std::to_string(size), std::string(size, 'v')}));
-  carry_out(original, encoded(opcode::set, {std::string(700000, 'k'), "a long key's"}));
+    apply_one(original, encoded(opcode::set, {"of " + std::to_string(size), std::string(size, 'v')}));
+  apply_one(original, encoded(opcode::set, {std::string(700000, 'k'), "a long key's"}));
   const auto view = original.save();
   auto chunks = std::vector<std::string>{};
   for (auto chunk = view->next_chunk(); !chunk.empty(); chunk = view->next_chunk())
@@ -186,7 +186,7 @@ TEST_CASE("a state is built beside the present one, which goes on, and takes its
   auto present = of_keys({"old"});
   auto chunks = chunk_list{{snapshot}};
   auto built = present.build(chunks);
-  carry_out(present, encoded(opcode::set, {"old", "changed meanwhile"}));
+  apply_one(present, encoded(opcode::set, {"old", "changed meanwhile"}));
   CHECK_EQ(query(present, encoded(opcode::get, {"old"})), "$17\r\nchanged meanwhile\r\n");
   CHECK_EQ(query(present, encoded(opcode::get, {"new"})), "$-1\r\n");
   const auto view = present.save();
@@ -194,7 +194,7 @@ TEST_CASE("a state is built beside the present one, which goes on, and takes its
   built->take_place();
   CHECK_EQ(dump(present), snapshot);
   CHECK_EQ(present.state_hash(), other.state_hash());
-  carry_out(present, encoded(opcode::set, {"new", "again"}));
+  apply_one(present, encoded(opcode::set, {"new", "again"}));
   built.reset(); // The old state with it, but for what the view shows.
   CHECK_EQ(query(present, encoded(opcode::get, {"new"})), "$5\r\nagain\r\n");
 

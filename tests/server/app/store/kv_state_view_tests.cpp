@@ -88,7 +88,7 @@ TEST_CASE("A snapshot of a hash and a list of a million items copies neither, no
   const auto call = [&](const std::vector<std::string_view>& words) {
     auto content = testing::encoded(kv::opcode::call, {});
     commands::append_call(content, {}, words);
-    return testing::carry_out(store, content);
+    return testing::apply_one(store, content);
   };
   const auto allocated = [] { return ::mallinfo2().uordblks + ::mallinfo2().hblkhd; };
   for (int i = 0; i < 1'000'000; ++i) {

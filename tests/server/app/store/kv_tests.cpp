@@ -71,41 +71,41 @@ std::pair<std::string, std::string> step(std::mt19937& random, store& tested, mo
   switch (one_of(12)) {
   case 0: {
     const auto flags = std::array{0u, 1u, 2u, 4u, 5u, 6u}[one_of(6)]; // No release writes NX with XX.
-    return {carry_out(tested, encoded(opcode::set, {key, value, std::string(1, static_cast<char>(flags))})),
+    return {apply_one(tested, encoded(opcode::set, {key, value, std::string(1, static_cast<char>(flags))})),
             plain.set(key, value, flags)};
   }
-  case 1: return {carry_out(tested, encoded(opcode::set, {key, value})), plain.set(key, value, 0)};
+  case 1: return {apply_one(tested, encoded(opcode::set, {key, value})), plain.set(key, value, 0)};
   case 2: {
     const std::int64_t deltas[] = {1, -1, 100, INT64_MAX, INT64_MIN, 0};
     const auto delta = deltas[one_of(6)];
-    return {carry_out(tested, encoded_add(key, delta)), plain.add(key, delta)};
+    return {apply_one(tested, encoded_add(key, delta)), plain.add(key, delta)};
   }
   case 3: {
     plain.values[key] += value;
-    return {carry_out(tested, encoded(opcode::append, {key, value})),
+    return {apply_one(tested, encoded(opcode::append, {key, value})),
             ":" + std::to_string(plain.values[key].size()) + "\r\n"};
   }
   case 4: {
     const auto removed = plain.values.erase(key) + plain.values.erase(other);
-    return {carry_out(tested, encoded(opcode::del, {key, other})), ":" + std::to_string(removed) + "\r\n"};
+    return {apply_one(tested, encoded(opcode::del, {key, other})), ":" + std::to_string(removed) + "\r\n"};
   }
   case 5: {
     const auto old = plain.at(key);
     plain.values[key] = value;
-    return {carry_out(tested, encoded(opcode::get_set, {key, value})), bulk(old)};
+    return {apply_one(tested, encoded(opcode::get_set, {key, value})), bulk(old)};
   }
   case 6: {
     const auto fresh = plain.values.emplace(key, value).second;
-    return {carry_out(tested, encoded(opcode::set_nx, {key, value})), fresh ? ":1\r\n" : ":0\r\n"};
+    return {apply_one(tested, encoded(opcode::set_nx, {key, value})), fresh ? ":1\r\n" : ":0\r\n"};
   }
   case 7: {
     plain.values[key] = value;
     plain.values[other] = "m";
-    return {carry_out(tested, encoded(opcode::mset, {key, value, other, "m"})), "+OK\r\n"};
+    return {apply_one(tested, encoded(opcode::mset, {key, value, other, "m"})), "+OK\r\n"};
   }
   case 8: return {query(tested, encoded(opcode::get, {key})), bulk(plain.at(key))};
   case 9:
-    return {carry_out(tested, encoded(opcode::mget, {key, other})),
+    return {apply_one(tested, encoded(opcode::mget, {key, other})),
             "*2\r\n" + bulk(plain.at(key)) + bulk(plain.at(other))};
   case 10:
     return {query(tested, encoded(opcode::exists, {key, key, other})),
@@ -137,7 +137,7 @@ TEST_CASE("the store answers random commands as a plain model does, and replicas
 
 TEST_CASE("a command that cannot be decoded answers an error and changes nothing") {
   auto tested = store{};
-  carry_out(tested, encoded(opcode::mset, {"a", "1", "b", "2"}));
+  apply_one(tested, encoded(opcode::mset, {"a", "1", "b", "2"}));
   const auto before = dump(tested);
   constexpr auto error = "-ERR command could not be decoded; nothing was done\r\n";
 
@@ -151,15 +151,15 @@ TEST_CASE("a command that cannot be decoded answers an error and changes nothing
         // A list of keys that ends between two of them is a command of its own.
         if (part == encoded(opcode::del, {"a"}) || part == encoded(opcode::mset, {"a", "9"}))
           continue;
-        CHECK_EQ(carry_out(tested, part), error);
+        CHECK_EQ(apply_one(tested, part), error);
       }
-      CHECK_EQ(carry_out(tested, whole + '\x05'), error);
+      CHECK_EQ(apply_one(tested, whole + '\x05'), error);
     }
   }
   SUBCASE("one of an unknown code stops the node instead") {
     for (int code = 0; code < 256; ++code)
       if (!command_reader{std::string(1, static_cast<char>(code))}.code())
-        CHECK_THROWS_AS(carry_out(tested, static_cast<char>(code) + std::string(40, 'a')), commands::unknown_entry);
+        CHECK_THROWS_AS(apply_one(tested, static_cast<char>(code) + std::string(40, 'a')), commands::unknown_entry);
   }
   SUBCASE("a write that comes as a query") {
     CHECK_EQ(query(tested, encoded(opcode::set, {"a", "9"})), error);
@@ -190,15 +190,15 @@ TEST_CASE("an argument's length takes one, two or more bytes and comes back") {
 
 TEST_CASE("a value does not grow beyond its bound") {
   auto tested = store{};
-  carry_out(tested, encoded(opcode::set, {"a", std::string(max_value_bytes - 1, 'x')}));
-  CHECK_EQ(carry_out(tested, encoded(opcode::append, {"a", "xx"})),
+  apply_one(tested, encoded(opcode::set, {"a", std::string(max_value_bytes - 1, 'x')}));
+  CHECK_EQ(apply_one(tested, encoded(opcode::append, {"a", "xx"})),
            "-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n");
-  CHECK_EQ(carry_out(tested, encoded(opcode::append, {"a", "x"})), ":" + std::to_string(max_value_bytes) + "\r\n");
+  CHECK_EQ(apply_one(tested, encoded(opcode::append, {"a", "x"})), ":" + std::to_string(max_value_bytes) + "\r\n");
 }
 
 TEST_CASE("an answer does not grow beyond its bound") {
   auto tested = store{};
-  carry_out(tested, encoded(opcode::set, {"a", std::string(max_value_bytes, 'x')}));
+  apply_one(tested, encoded(opcode::set, {"a", std::string(max_value_bytes, 'x')}));
   CHECK_EQ(query(tested, encoded(opcode::mget, {"a", "a", "a"})),
            "-ERR reply would exceed the limit of 48 MiB; ask for fewer keys\r\n");
 }

@@ -80,9 +80,9 @@ TEST_CASE("I15 the model of a key answers whatever the store answers") {
     CAPTURE(words_of(command));
     CAPTURE(words_of(model));
     const auto effect = effect_of(command, model);
-    const auto told = carry_out(store, as_entry(command));
+    const auto told = apply_one(store, as_entry(command));
     REQUIRE_EQ(effect.answer.what == register_answer::kind::error ? told.substr(0, 4) : told, as_reply(effect.answer));
-    REQUIRE_EQ(carry_out(store, encoded(opcode::get, {"key"})), as_reply(register_answer::of(effect.after)));
+    REQUIRE_EQ(apply_one(store, encoded(opcode::get, {"key"})), as_reply(register_answer::of(effect.after)));
     if (register_model{}.only_looks({command, effect.answer}))
       REQUIRE(effect.after == model);
     if (command.is_read())

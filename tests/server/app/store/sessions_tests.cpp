@@ -1,8 +1,8 @@
 // Client sessions in the store: numbers, ends, memory, snapshots, and the time that is set back.
 #include "app/store/memory_entry.hpp"
 #include "app/store/transaction.hpp"
-#include "tests/server/app/kv_world.hpp"
 #include "tests/deep/mutants/ended_session.hpp"
+#include "tests/server/app/kv_world.hpp"
 
 namespace troupe::sessions_tests {
 

@@ -107,7 +107,7 @@ TEST_CASE("an entry with a command that this release does not know stops the nod
   kv::store store;
   for (const auto& entry : {with_code(kv::opcode::call, unknown), with_code(kv::opcode::exec, transaction)})
     CHECK_THROWS_WITH(
-        testing::carry_out(store, entry),
+        testing::apply_one(store, entry),
         "entry 1 has the command xackdel, which this release does not know; start the node with a newer release");
   CHECK(store.size() == 0);
   CHECK(testing::query(store, with_code(kv::opcode::ask, unknown))

@@ -35,7 +35,7 @@ public:
     while (!clients_.empty())
       leave(clients_.begin()->first);
     while (!entries_.empty())
-      carry_out(0);
+      apply_one(0);
     now_ += 2 * commands::waiting_clients::held_ms;
     static_cast<void>(apply(std::string(1, static_cast<char>(kv::opcode::tick))));
   }
@@ -80,7 +80,7 @@ private:
     else if (what < 45)
       begin_to_wait();
     else if (what < 75 && !entries_.empty())
-      carry_out(below(entries_.size()));
+      apply_one(below(entries_.size()));
     else if (what < 88 && !news_.empty())
       tell_news();
     else if (what < 95)
@@ -157,7 +157,7 @@ private:
   }
 
   /// An entry is carried out, or not; its node hears the answer, or loses sight of it.
-  void carry_out(std::size_t place) {
+  void apply_one(std::size_t place) {
     const auto one = entries_[place];
     entries_.erase(entries_.begin() + static_cast<std::ptrdiff_t>(place));
     const auto fate = below(100);
