@@ -58,9 +58,10 @@ function(troupe_cold target)
 endfunction()
 
 # troupe_setup_part(TARGET REGEX): the sources of the archive TARGET that match run only at a start, or for an operator.
-# In a quick build they form one text of the cold target TARGET_setup. The archive still has their object.
+# They form one text. A quick build compiles that in the cold target TARGET_setup, and the archive gets its object.
 function(troupe_setup_part target regex)
   if(NOT TROUPE_QUICK_BUILD)
+    troupe_unit(${target} setup "${regex}")
     return()
   endif()
   get_target_property(sources ${target} SOURCES)
