@@ -2,6 +2,7 @@
 
 #include "actors/tls/pem.hpp"
 #include "actors/tls/secrets.hpp"
+#include "messages/terms.hpp"
 
 #include <string_view>
 
@@ -143,7 +144,8 @@ tls::pem_file revoke(const key_pair& authority, const tls::pem_file& earlier, co
   if (!certificate.path.empty()) {
     const auto revoked = std::move(tls::certificates_in(certificate).front());
     if (X509_cmp(revoked.get(), issuer.certificate.get()) == 0)
-      throw tls_error{certificate.path + " is the authority itself; to end it, take it out of every node's --tls-ca"};
+      throw tls_error{certificate.path + " is the authority itself; to end it, take it out of every node's "
+                      + terms().ca};
     if (X509_verify(revoked.get(), issuer.key.get()) != 1)
       throw tls_error{certificate.path + " was not made by " + authority.certificate.path + "; revoke it where it was"};
     if (X509_CRL_get0_by_cert(list.get(), nullptr, revoked.get()) == 0) {

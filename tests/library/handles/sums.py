@@ -88,9 +88,9 @@ class Cluster(ProcessCase):
             self.hosts[i] = start_sums(self, "host", i + 1, f"{name}-{i}", f"127.0.0.1:{self.ports[i]}", level,
                                        *(f"127.0.0.1:{port}" for port in links))
 
-    def start_alone(self, name, port):
+    def start_alone(self, name, port, **options):
         """Returns the host of a cluster of one, once it leads."""
-        host = start_sums(self, "host", 1, name, f"127.0.0.1:{port}", 0, f"127.0.0.1:{free_port()}")
+        host = start_sums(self, "host", 1, name, f"127.0.0.1:{port}", 0, f"127.0.0.1:{free_port()}", **options)
         wait_for(lambda: host.ask("leads") == "1", "a leader")
         return host
 
