@@ -9,7 +9,7 @@ namespace troupe::once_tests {
 namespace {
 
 const auto programs = std::filesystem::path{TROUPE_PROGRAM}.parent_path() / "programs";
-const auto examples = std::filesystem::weakly_canonical(programs / "source") / "../../examples/once";
+const auto examples = std::filesystem::weakly_canonical(programs / "source") / "../../../examples/once";
 
 std::string incr_statistics(real_cluster& three, peer_id at) {
   const auto info = three.info(at);

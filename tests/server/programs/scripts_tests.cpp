@@ -73,7 +73,7 @@ TEST_CASE("examples/queue loses no job with its own node, while leaders are kill
   NEEDS_NPM_PACKAGES();
   real_cluster three;
   three.start_all();
-  const auto example = std::filesystem::weakly_canonical(place / "source") / "../../examples/queue/queue.js";
+  const auto example = std::filesystem::weakly_canonical(place / "source") / "../../../examples/queue/queue.js";
   const auto doors = three.doors();
   running_program running{
       {"queue.js", {"node", example}}, three, doors[0], {std::to_string(doors[1].port), std::to_string(doors[2].port)}};

@@ -414,11 +414,11 @@ std::string encoded(const std::vector<std::string>& words) {
 }
 
 /// Asks both the lines of `asked`, one after the other.
-void compare_script(std::string_view asked, bool resp3) {
+void compare_script(std::string_view asked, bool resp3, feature_level level = 1) {
   oracle redis;
   auto house = resp::fake_gateway{};
   house.core.node().settings = resp::server_settings{{{"enable-debug-command", "yes"}}};
-  house.core.node().level = level_of_oracle(1);
+  house.core.node().level = level_of_oracle(level);
   const auto client = house.client_comes();
   const std::vector<std::string> hello{"HELLO", resp3 ? "3" : "2"};
   static_cast<void>(redis.ask(hello));
@@ -442,7 +442,7 @@ void compare_script(std::string_view asked, bool resp3) {
 
 TEST_CASE("every reply to what is asked of the server itself is redis-server's, byte for byte") {
   for (const bool resp3 : {false, true})
-    compare_script(asked_of_the_server, resp3);
+    compare_script(asked_of_the_server, resp3, 2); // It has scripts.
 }
 
 TEST_CASE("OBJECT ENCODING goes by the limits that the node was given when a key was written to") {
