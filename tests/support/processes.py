@@ -29,7 +29,7 @@ class ProcessCase(unittest.TestCase):
     """Its processes run in `folder` with `variables`, and end with the test."""
 
     def setUp(self):
-        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="troupe-")))
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="troupe-test-")))
         self.variables = dict(os.environ)
         self.processes = []
         self.addCleanup(self.end_processes)
