@@ -252,7 +252,7 @@ node_options checked_options(const node_config& config, const node_program& prog
 }
 
 node_end_handler end_handler_of(const node_config& config) {
-  return [then = config.on_end ? config.on_end : end_process(label_of(config))](node_end end) {
+  return [then = config.on_end ? config.on_end : end_process(label_of(config))](const node_end& end) {
     ::on_exit([](int code, void*) { own_exit_code = code; }, nullptr); // It runs before the static destructors.
     is_in_on_end = true;
     then(end);

@@ -92,6 +92,7 @@ public:
 
   /// Events of a closed connection do nothing.
   template <class Event>
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): other events are moved from.
   [[nodiscard]] output step(Event event, instant now) {
     now_ = now;
     if constexpr (std::is_same_v<Event, connection_event::accepted> || std::is_same_v<Event, connection_event::timer>)

@@ -84,6 +84,7 @@ public:
       : hosts_{addresses, seed}, signatures_{std::move(signatures)}, tags_(signatures_.size()), timeout_{timeout} {}
 
   template <class Event>
+  // NOLINTNEXTLINE(performance-unnecessary-value-param): other events are moved from.
   [[nodiscard]] handle_output step(Event event, instant now) {
     note_time(now);
     handle(std::move(event));

@@ -65,9 +65,9 @@ std::expected<join_ticket, std::string> read_pod_ticket(const node_settings& set
 }
 
 std::string missing_ticket(node_settings& settings) {
-  auto read = read_pod_ticket(settings);
+  const auto read = read_pod_ticket(settings);
   if (read)
-    settings.ticket = *std::move(read);
+    settings.ticket = *read;
   const auto noted = data_directory::read_identity(*real_file_system(), settings.data_directory);
   if (settings.ticket || !noted || !noted->is_refused || noted->founding == founding_step::founded)
     return {};
