@@ -1,7 +1,5 @@
 #include "world/scenarios.hpp"
 
-#include "messages/terms.hpp"
-
 namespace world {
 
 namespace {

@@ -1,7 +1,5 @@
 #include "world/tester.hpp"
 
-#include "messages/terms.hpp"
-
 #include <algorithm>
 #include <map>
 

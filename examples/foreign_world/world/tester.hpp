@@ -2,7 +2,6 @@
 /// The loops by which the course's tests wait, ask and judge, with their figures.
 #pragma once
 
-#include "messages/terms.hpp"
 #include "world/cluster.hpp"
 
 #include <cstdint>
