@@ -34,10 +34,10 @@ struct service_source {
   bool takes_batches = false;
 };
 
-/// Takes `factory`, or `service` if that factory is empty.
+/// Takes `factory`, or `service` if that factory is empty. The result refers to `factory`, which may have a state.
 template <class Service, class Factory>
 service_source source_of(Service service, const Factory& factory) {
-  const auto make = [service = std::move(service), factory](auto& system, peer_id id, const peer_handle& peer) {
+  const auto make = [service = std::move(service), &factory](auto& system, peer_id id, const peer_handle& peer) {
     return caf::actor_cast<caf::actor>(factory ? factory(system, id, peer) : service);
   };
   return {make, static_cast<bool>(factory), takes_batches<Service>};

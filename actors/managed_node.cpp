@@ -88,7 +88,7 @@ std::future<Result> future_of(const auto& begin) {
   return promised->get_future();
 }
 
-command_list list_of(std::vector<std::string> commands, std::move_only_function<void(std::vector<outcome>)> then,
+command_list list_of(std::vector<std::string> commands, node_callback<std::vector<outcome>> then,
                      shard_id shard = 0) {
   auto outcomes = std::make_shared<awaited_outcomes>(commands.size(), std::move(then));
   return {std::move(commands), std::move(outcomes), shard};
@@ -217,7 +217,7 @@ struct node::inside {
     });
   }
 
-  void ask(operation what, std::string content, std::move_only_function<void(outcome)> then) const {
+  void ask(operation what, std::string content, node_callback<outcome> then) const {
     caf::anon_send(port, call{what, std::move(content), std::make_shared<awaited_outcome>(std::move(then))});
   }
 
@@ -239,7 +239,7 @@ struct node::inside {
       throw std::out_of_range{"there is no shard " + std::to_string(shard)};
   }
 
-  void ask(shard_id shard, operation what, std::string content, std::move_only_function<void(outcome)> then) const {
+  void ask(shard_id shard, operation what, std::string content, node_callback<outcome> then) const {
     require_shard(shard);
     caf::anon_send(shards, sharding::shard_call{shard, what, shared_bytes{std::move(content)},
                                                 std::make_shared<awaited_outcome>(std::move(then))});
@@ -285,15 +285,15 @@ node::node(group_host& host, group_id id, std::shared_ptr<state_machine> machine
 
 node::~node() = default;
 
-void node::submit(std::string command, std::move_only_function<void(outcome)> then) {
+void node::submit(std::string command, node_callback<outcome> then) {
   inside_->ask(operation::command, std::move(command), std::move(then));
 }
 
-void node::read(std::string query, std::move_only_function<void(outcome)> then) {
+void node::read(std::string query, node_callback<outcome> then) {
   inside_->ask(operation::query, std::move(query), std::move(then));
 }
 
-void node::submit_all(std::vector<std::string> commands, std::move_only_function<void(std::vector<outcome>)> then) {
+void node::submit_all(std::vector<std::string> commands, node_callback<std::vector<outcome>> then) {
   caf::anon_send(inside_->port, list_of(std::move(commands), std::move(then)));
 }
 
@@ -379,16 +379,16 @@ sharded_node::sharded_node(node_config config, const shard_options& options, std
                            std::shared_ptr<state_machine> machine)
     : node{std::move(config), std::move(machine), sharding::setup{options, std::move(factory)}} {}
 
-void sharded_node::submit(shard_id shard, std::string command, std::move_only_function<void(outcome)> then) {
+void sharded_node::submit(shard_id shard, std::string command, node_callback<outcome> then) {
   internals().ask(shard, operation::command, std::move(command), std::move(then));
 }
 
-void sharded_node::read(shard_id shard, std::string query, std::move_only_function<void(outcome)> then) {
+void sharded_node::read(shard_id shard, std::string query, node_callback<outcome> then) {
   internals().ask(shard, operation::query, std::move(query), std::move(then));
 }
 
 void sharded_node::submit_all(shard_id shard, std::vector<std::string> commands,
-                              std::move_only_function<void(std::vector<outcome>)> then) {
+                              node_callback<std::vector<outcome>> then) {
   internals().require_shard(shard);
   caf::anon_send(internals().shards, list_of(std::move(commands), std::move(then), shard));
 }

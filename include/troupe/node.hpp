@@ -79,6 +79,19 @@ struct client_access {
 };
 
 class group_host;
+/// The callback of a `submit`, `submit_all` or `read`. It may be move-only. An empty one is not called.
+template <class Result>
+class node_callback : public std::move_only_function<void(Result)> {
+  using base = std::move_only_function<void(Result)>;
+
+public:
+  using base::base;
+  node_callback() = default;
+  node_callback(base then) : base{std::move(then)} {}
+  template <class Signature>
+  node_callback(std::function<Signature> then) : base{then ? base{std::move(then)} : base{}} {}
+};
+
 class node_observer;
 struct node_config;
 /// See `node_config::http`.
@@ -176,22 +189,21 @@ public:
   [[nodiscard]] std::future<outcome> submit(std::string command);
   /// The same with a callback. `then` is called once, on one of the node's threads. It may submit more, and must not
   /// block. If the node has stopped, `then` runs on the caller's thread before this returns.
-  /// `then` may be move-only, or `nullptr`.
   /// Callbacks run in slices of 5 ms, so a burst of short ones delays no heartbeat.
-  void submit(std::string command, std::move_only_function<void(outcome)> then);
+  void submit(std::string command, node_callback<outcome> then);
 
   /// Submits commands in their order, at less cost than a `submit` for each. Returns one outcome for each command.
   /// They are no transaction: others may run between them, and some may be refused while later ones run.
   /// They wait for room at any node. Those that exceed `node_config::gather` are refused as `busy`.
   [[nodiscard]] std::future<std::vector<outcome>> submit_all(std::vector<std::string> commands);
   /// The same with a callback. It is called once, when all have their outcomes, by the rules of `submit`.
-  void submit_all(std::vector<std::string> commands, std::move_only_function<void(std::vector<outcome>)> then);
+  void submit_all(std::vector<std::string> commands, node_callback<std::vector<outcome>> then);
 
   /// Asks the state machine one query, linearizably: the answer reflects every command whose outcome was known before
   /// this was called, whichever node it went through. Only a stale `node_config::reads` weakens that.
   /// A query that throws is refused as `not_ready`.
   [[nodiscard]] std::future<outcome> read(std::string query);
-  void read(std::string query, std::move_only_function<void(outcome)> then);
+  void read(std::string query, node_callback<outcome> then);
 
   /// What this node's peer knows of itself: role, leader, term, indices.
   [[nodiscard]] peer_state state() const;

@@ -81,16 +81,15 @@ public:
   /// Submits a command to a shard, wherever that lives. It runs at most once, also across moves and failovers.
   /// This node's commands for one shard take effect in their order. Throws `std::out_of_range` for an unknown shard.
   [[nodiscard]] std::future<outcome> submit(shard_id shard, std::string command);
-  void submit(shard_id shard, std::string command, std::move_only_function<void(outcome)> then);
+  void submit(shard_id shard, std::string command, node_callback<outcome> then);
 
   /// Submits commands to one shard, as `node::submit_all` does. Throws as `submit` does.
   [[nodiscard]] std::future<std::vector<outcome>> submit_all(shard_id shard, std::vector<std::string> commands);
-  void submit_all(shard_id shard, std::vector<std::string> commands,
-                  std::move_only_function<void(std::vector<outcome>)> then);
+  void submit_all(shard_id shard, std::vector<std::string> commands, node_callback<std::vector<outcome>> then);
 
   /// Asks a shard one query, linearizably. Throws as `submit` does.
   [[nodiscard]] std::future<outcome> read(shard_id shard, std::string query);
-  void read(shard_id shard, std::string query, std::move_only_function<void(outcome)> then);
+  void read(shard_id shard, std::string query, node_callback<outcome> then);
 
   /// Changes where shards are wanted. Returns within about `options.client_deadline`, before they have moved.
   [[nodiscard]] shard_result change_shards(const shard_change& change);

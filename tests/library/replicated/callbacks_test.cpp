@@ -1,5 +1,7 @@
-// The callbacks of `submit`, `submit_all` and `read` may own what cannot be copied.
+// What a program's callbacks and factories may own.
+#include "tests/library/replicated/log_lines.hpp"
 #include "tests/library/replicated/nodes.hpp"
+#include "troupe/durable_peer.hpp"
 #include "troupe/shards.hpp"
 
 #include <future>
@@ -22,8 +24,12 @@ void check_move_only_callbacks(auto& at, auto... shard) {
     at.submit_all(shard..., {"3", "4"}, std::move(then));
   });
   CHECK(both.at(1).answer == "9");
+  const log_lines log;
   at.submit(shard..., "1", nullptr);
+  at.submit(shard..., "0", std::function<void(outcome)>{});
+  at.submit(shard..., "0", std::move_only_function<void(outcome)>{});
   REQUIRE(at.submit(shard..., "0").get().is_answered());
+  CHECK(log.count("callback_threw") == 0);
   CHECK(through_promise<outcome>([&](auto then) { at.read(shard..., "", std::move(then)); }).answer == "10");
 }
 
@@ -36,6 +42,19 @@ TEST_CASE("A node and a sharded node take move-only callbacks, and none") {
   const nodes_of<> other{1};
   sharded_node sharded{other.config(0), {.shards = 1, .replicas = 1}, std::make_shared<counter_factory>()};
   check_move_only_callbacks(sharded, shard_id{0});
+}
+
+TEST_CASE("A durable peer calls the program's own factory, and no copy of it") {
+  nodes_of<> one{1};
+  std::vector<int> calls;
+  const durable_peer::service_factory factory = [&, count = 0](caf::actor_system& system, peer_id,
+                                                               const peer_handle&) mutable {
+    calls.push_back(++count);
+    return service_actor{system.spawn(pass_on, caf::actor{one.test})};
+  };
+  for (int start = 0; start < 2; ++start)
+    const durable_peer peer{one.system, one.config(0), factory};
+  CHECK(calls == std::vector{1, 2});
 }
 
 } // namespace troupe::library::callbacks_test

@@ -2,10 +2,7 @@
 /// Three node processes, and the programs and sockets that clients come with.
 #pragma once
 
-#include "app/cli/demo_cluster.hpp"
-#include "tests/server/process/highest_level.hpp"
-#include "tests/support/free_ports.hpp"
-#include "tests/support/patience.hpp"
+#include "tests/server/process/real_cluster.hpp"
 
 #include <doctest/doctest.h>
 
@@ -26,78 +23,27 @@
 
 namespace troupe {
 
-/// The program under test: TROUPE_BIN of the environment, else the one that was built along.
-[[nodiscard]] inline std::string program_under_test() {
-  const auto* given = ::getenv("TROUPE_BIN");
-  return given ? given : TROUPE_PROGRAM;
-}
-
-/// A cluster of real processes in a directory of its own, with a leader and its highest feature level.
-/// The nodes have ports of their own, and `testing::patient` flags.
-class served_cluster {
-public:
+/// A `real_cluster` that is started, with a leader and its highest feature level.
+struct served_cluster : real_cluster {
   explicit served_cluster(std::vector<std::string> flags = {}, std::uint64_t peers = 3)
-      : directory_{make_directory()},
-        cluster{{peers, directory_, testing::cluster_ports(peers), testing::patient(std::move(flags))},
-                program_under_test()} {
-    const auto wrong = cluster.start_all(testing::longest_wait);
-    REQUIRE_MESSAGE(!wrong, *wrong);
-    const auto deadline = std::chrono::steady_clock::now() + testing::longest_wait;
-    while (!has_highest_level(cluster)) {
-      REQUIRE((std::chrono::steady_clock::now() < deadline));
-      ::usleep(5000);
-    }
-    const auto found = await_leader();
+      : real_cluster{peers, std::move(flags)} {
+    start_all();
+    await_level();
+    const auto found = leader_status();
     leader = found.id;
     term = found.term;
     follower = peer_id{leader.value() % peers + 1};
   }
-  ~served_cluster() {
-    for (auto& one : cluster.members())
-      if (one.is_running())
-        cluster.kill_hard(one.id);
-    std::error_code ignored;
-    std::filesystem::remove_all(directory_, ignored);
-  }
-
-  /// The status of whoever leads now. Nodes that answer late are asked again.
-  [[nodiscard]] node_status await_leader() {
-    const auto deadline = std::chrono::steady_clock::now() + testing::longest_wait;
-    auto found = cluster.leader();
-    for (; !found && std::chrono::steady_clock::now() < deadline; found = cluster.leader())
-      ::usleep(5000);
-    REQUIRE(found);
-    return *found;
-  }
 
   /// The first leader still leads, in its first term.
   void check_same_leader() {
-    const auto now = await_leader();
+    const auto now = leader_status();
     CHECK_EQ(now.id.value(), leader.value());
     CHECK_EQ(now.term.value(), term.value());
   }
 
   [[nodiscard]] std::uint16_t port(peer_id id) { return cluster.at(id).client.port; }
 
-  /// Says one command on a connection of its own.
-  [[nodiscard]] resp_reply call(peer_id at, const std::vector<std::string>& words) {
-    auto client = resp_client::connect(cluster.at(at).client, std::chrono::seconds{5});
-    return client.call(words, testing::longest_wait);
-  }
-
-  [[nodiscard]] const std::string& directory() const { return directory_; }
-
-private:
-  static std::string make_directory() {
-    auto pattern = (std::filesystem::temp_directory_path() / "troupe-clients-XXXXXX").string();
-    REQUIRE(::mkdtemp(pattern.data()) != nullptr);
-    return pattern;
-  }
-
-  std::string directory_;
-
-public:
-  demo_cluster cluster;
   peer_id leader;
   peer_id follower;
   term_number term;
@@ -112,7 +58,7 @@ struct printed {
 [[nodiscard]] inline printed shell(const served_cluster& in, const std::string& line,
                                    duration timeout = std::chrono::seconds{120}) {
   auto why = std::string{};
-  auto process = child_process::start("/bin/sh", {"-c", "exec 2>&1; " + line}, in.directory() + "/shell.log", {}, why);
+  auto process = child_process::start("/bin/sh", {"-c", "exec 2>&1; " + line}, in.scratch / "shell.log", {}, why);
   REQUIRE_MESSAGE(process, why);
   auto result = printed{process->read_rest(timeout), -1};
   if (const auto end = process->wait(std::chrono::seconds{5}))

@@ -215,11 +215,11 @@ TEST_CASE("a node with another cluster's name serves nobody, disturbs nobody, an
   impersonated_cluster three;
   auto& misnamed = three.cluster.at(three.follower);
   auto flags = three.cluster.flags(misnamed);
-  *std::next(std::find(flags.begin(), flags.end(), "--data")) = three.directory() + "/another";
+  *std::next(std::find(flags.begin(), flags.end(), "--data")) = three.scratch / "another";
   flags.insert(flags.end(), {"--cluster", "another"});
-  const auto log = three.directory() + "/another.log";
+  const auto log = three.scratch / "another.log";
   std::string why;
-  auto process = child_process::start(program_under_test(), flags, log, {}, why);
+  auto process = child_process::start(troupe_program, flags, log, {}, why);
   REQUIRE_MESSAGE(process, why);
   const auto ready = process->read_line(std::chrono::seconds{20});
   REQUIRE(ready);

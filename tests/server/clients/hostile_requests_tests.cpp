@@ -13,7 +13,7 @@ constexpr std::size_t operator""_MiB(unsigned long long n) {
   return static_cast<std::size_t>(n) << 20;
 }
 
-std::string repeated(std::string_view text, std::size_t times) {
+std::string repeated_text(std::string_view text, std::size_t times) {
   std::string all;
   all.reserve(text.size() * times);
   for (std::size_t i = 0; i < times; ++i)
@@ -48,7 +48,7 @@ TEST_CASE("a RESP bomb is closed upon with Redis's words, the log has them, and 
       {"*1\r\n$4294967296\r\n", "invalid bulk length"},
       {"*1\r\n$-1\r\n", "invalid bulk length"},
       {"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$2147483647\r\n", "invalid bulk length"},
-      {repeated("*1\r\n", 100'000), "expected '$', got '*'"},
+      {repeated_text("*1\r\n", 100'000), "expected '$', got '*'"},
       {"*" + std::string(1_MiB, '1'), "too big mbulk count string"},
       {"*1\r\n$" + std::string(1_MiB, '1'), "too big bulk count string"},
       {std::string(4_MiB, 'x'), "too big inline request"},
@@ -70,14 +70,14 @@ TEST_CASE("a million tiny commands are answered in order, in little memory") {
   auto node = three.observe(three.leader);
   const auto before = node.most_resident_bytes();
   auto client = raw_connection{three.port(three.leader)};
-  const auto requests = repeated("*1\r\n$4\r\nPING\r\n", 1'000'000);
-  const auto expected = repeated("+PONG\r\n", 1'000'000);
+  const auto requests = repeated_text("*1\r\n$4\r\nPING\r\n", 1'000'000);
+  const auto expected = repeated_text("+PONG\r\n", 1'000'000);
   auto talker = std::thread{[&] { (void)client.say(requests, 30000); }};
   const auto replies = client.hear(expected.size());
   talker.join();
   CHECK(replies == expected);
   auto crammed = raw_connection{three.port(three.leader)};
-  crammed.say("*65536\r\n" + repeated("$0\r\n\r\n", 65'536));
+  crammed.say("*65536\r\n" + repeated_text("$0\r\n\r\n", 65'536));
   CHECK(crammed.hear(28).starts_with("-ERR unknown command ''"));
   node.check_grew_at_most(24_MiB, before);
   three.check_unshaken();
@@ -152,7 +152,7 @@ TEST_CASE("clients that ask for large values and never read cost a few values ea
   auto deaf = std::deque<raw_connection>{};
   for (int i = 0; i < 50; ++i) {
     deaf.emplace_back(three.port(three.leader));
-    deaf.back().say(repeated("GET big\r\n", 1000), 100);
+    deaf.back().say(repeated_text("GET big\r\n", 1000), 100);
   }
   CHECK(becomes_true([&] { return node.open_files() < files + 5; }));
   CHECK(node.logs("why=\"it was gone before it took its replies\""));
@@ -183,13 +183,13 @@ TEST_CASE("a client that ends its input right after its commands hears all of it
   auto three = served_cluster{};
   for (const auto id : {three.leader, three.follower}) {
     auto brief = raw_connection{three.port(id)};
-    brief.say(repeated("SET k 1\r\nGET k\r\nPING\r\n", 500));
+    brief.say(repeated_text("SET k 1\r\nGET k\r\nPING\r\n", 500));
     brief.end_input();
-    CHECK(brief.hear_all() == repeated("+OK\r\n$1\r\n1\r\n+PONG\r\n", 500));
+    CHECK(brief.hear_all() == repeated_text("+OK\r\n$1\r\n1\r\n+PONG\r\n", 500));
     CHECK_FALSE(brief.was_reset);
   }
   auto large = raw_connection{three.port(three.leader)};
-  large.say(set_of("big", 4_MiB) + repeated("GET big\r\n", 8) + "GET half of a comm");
+  large.say(set_of("big", 4_MiB) + repeated_text("GET big\r\n", 8) + "GET half of a comm");
   large.end_input();
   CHECK_EQ(large.hear_all().size(), 5 + 8 * ("$4194304\r\n"s.size() + 4_MiB + 2));
   auto silent = raw_connection{three.port(three.leader)};

@@ -18,10 +18,10 @@ std::int64_t pass_large_values(served_cluster& three) {
   auto probe = probe_of(three);
   for (const auto writer : {three.follower, three.leader}) {
     const auto value = std::string(std::size_t{32} << 20, writer == three.leader ? 'l' : 'f');
-    const auto last_before = three.await_leader().last.value();
+    const auto last_before = three.leader_status().last.value();
     const auto written = three.call(writer, {"SET", "large", value});
     REQUIRE_MESSAGE(written.is_ok(), written.text);
-    CHECK(three.await_leader().last.value() >= last_before + 32); // In pieces, between which heartbeats pass.
+    CHECK(three.leader_status().last.value() >= last_before + 32); // In pieces, between which heartbeats pass.
     for (const auto reader : {three.follower, three.leader}) {
       const auto read = three.call(reader, {"GET", "large"});
       REQUIRE_MESSAGE(read.what == resp_reply::kind::bulk, read.text);

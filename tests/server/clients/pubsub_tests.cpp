@@ -59,7 +59,7 @@ TEST_CASE("pubsub: subscribers of all nodes receive each message once and in ord
     subscribers[each.id] = subscribe(nodes.port(each.id), "subscribe", "news");
   int number = 0;
   for (int round = 0; round < 3; ++round) {
-    const auto leader = nodes.await_leader().id;
+    const auto leader = nodes.await_leader();
     const peer_id survivor{leader.value() % 3 + 1};
     await_subscribers(nodes, survivor, "news", 3);
     std::string commands;

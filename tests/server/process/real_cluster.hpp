@@ -44,7 +44,9 @@ struct real_cluster {
   }
 
   /// Who leads, once somebody other than `deposed` does.
-  peer_id await_leader(peer_id deposed = nobody) {
+  peer_id await_leader(peer_id deposed = nobody) { return leader_status(deposed).id; }
+
+  [[nodiscard]] node_status leader_status(peer_id deposed = nobody) {
     std::optional<node_status> found;
     REQUIRE_MESSAGE(comes_true(
                         [&] {
@@ -53,7 +55,7 @@ struct real_cluster {
                         },
                         fault_patience),
                     log_tails());
-    return found->id;
+    return *found;
   }
 
   /// Waits until all nodes of a new cluster are at their highest feature level, and returns the leader.
