@@ -2,7 +2,6 @@
 #include "tests/library/replicated/leases.hpp"
 #include "tests/library/replicated/nodes.hpp"
 #include "tests/support/http_get.hpp"
-#include "troupe/detail/local_message.hpp"
 #include "troupe/durable_peer.hpp"
 #include "troupe/http.hpp"
 #include "troupe/logging.hpp"
