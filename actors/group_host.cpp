@@ -90,7 +90,7 @@ group_host_config group_host_config::of(std::uint64_t id, std::string directory,
 struct group_host::inside {
   std::unique_ptr<file_system> files = real_file_system();
   host_access access;
-  std::shared_ptr<host_extension> extension = std::make_shared<host_extension>();
+  std::shared_ptr<host_extension> extension;
   running_node running;
   peer_actor root = running.peer();
   caf::actor whole = caf::actor_cast<caf::actor>(running.whole());
@@ -99,6 +99,7 @@ struct group_host::inside {
 
   inside(caf::actor_system& system, const node_config& config)
       : access{&system, config, {}, {}, config.http ? config.http(config) : nullptr},
+        extension{std::make_shared<host_extension>(config)},
         running{system, *files, options_of_host(config), nullptr, end_handler_of(config), extension} {
     access.keeper = extension->keeper();
     access.acceptor = running.acceptor();

@@ -18,6 +18,11 @@ namespace troupe {
 /// The node has no state machine and no service. Its `cluster` must end with `groups_suffix`.
 class host_extension final : public node_extension {
 public:
+  explicit host_extension(const node_config& config) {
+    parts_.shared = std::make_shared<host_state>(config.options.limits, config.gather);
+    parts_.max_program_version = config.max_program_version;
+  }
+
   /// The node must run.
   [[nodiscard]] const caf::actor& keeper() const { return node_->keeper(); }
 
@@ -37,7 +42,8 @@ public:
                     level_parts& levels) override {
     node_.emplace(system,
                   groups::host_parts{first.self, levels.session, first.options, first.where, first.on_fatal,
-                                     std::move(parts_.list), std::move(parts_.check_kind)});
+                                     std::move(parts_.list), std::move(parts_.shared), parts_.max_program_version,
+                                     std::move(parts_.check_kind)});
     node_->prepare(first, levels);
   }
 
@@ -56,7 +62,7 @@ public:
   }
 
 private:
-  groups::host_parts parts_; ///< Only its files, until `node_` has them.
+  groups::host_parts parts_; ///< Only its files and settings, until `node_` has them.
   std::optional<groups::host_node> node_;
 };
 

@@ -158,6 +158,7 @@ struct node::inside {
     auto program = describe_program(machine, {started_with.id, 0}, started_with.options, typed);
     const auto opened = open_on_host(access_to(host), program_on_host(started_with, id, machine));
     peer = opened.peer;
+    program.budget = opened.unanswered;
     if (program.host)
       program.host->start = opened.start_id;
     open_port(program);

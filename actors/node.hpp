@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/peer/handles.hpp"
+#include "actors/peer/host_state.hpp"
 #include "actors/persister/shared_log.hpp"
 #include "messages/membership.hpp"
 #include "messages/protocol.hpp"
@@ -31,6 +32,7 @@ struct level_parts {
   /// From `replica_opened`. With it, a peer on a shared disk is made without blocking.
   /// If `make_peer` throws, the caller sends `release_log`.
   std::shared_ptr<recovered_replica> recovered = {};
+  std::shared_ptr<host_state> host = {}; ///< See `peer_core_parts`.
 };
 
 /// `make`, for those who want to see all of the peer's actors. Throws as `make` does. With `known`, the newest

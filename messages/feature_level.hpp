@@ -32,6 +32,14 @@ struct level_options {
   /// is being upgraded: the wish then falls to `unasked`.
   bool is_founder = false;
   feature_level unasked = highest_unasked_level;
+  bool awaits_hold = false; ///< It proposes no new program version before its first `version_hold`.
+};
+
+/// From a host to its peers: no host's `max_program_version` is below `most`.
+struct version_hold {
+  peer_id by = {}; ///< The host with that setting; `nobody` if there is none, or while a host's setting is unknown.
+  program_version most = 65'535;
+  friend bool operator==(const version_hold&, const version_hold&) = default;
 };
 
 /// From the links to the peer: the levels of another node, whose hello was accepted.

@@ -27,6 +27,9 @@ struct peer_news {
   /// Why this peer's log takes no commands.
   disk_fault log_fault = disk_fault::none;
   std::uint64_t id_floor = 0; ///< As far as this peer has applied its log. See `agenda::id_floor`.
+  /// Only on a host of groups: since its start, the peer has never had, stored and applied all its leader's commits.
+  bool is_lagging = false;
+  bool is_applier_hung = false; ///< Only on a host of groups.
 
   /// Returns whether `leadership` differs from that of `before`.
   [[nodiscard]] bool changes_leadership(const peer_news& before) const {

@@ -43,6 +43,8 @@ struct leader_news {
   leader_times times = {};
   /// The requests that first carry `read_round` ask for a read lease of this length.
   duration read_lease = {};
+  /// The sum of the leader's pauses so far. It comes back in `follower_heard`.
+  duration paused = {};
 };
 
 /// Entries a replicator asked for.
@@ -78,11 +80,14 @@ struct follower_heard {
   std::optional<follower_times> times = {};
   std::optional<log_index> applied = {}; ///< See `append_reply::applied`.
   bool is_rolled_back = false;           ///< The follower has refused a request for lack of an acknowledged entry.
+  duration paused = {};                  ///< `leader_news::paused`, as of `sent_at`.
 };
 
 /// A replicator's timers. Each is judged when it fires.
 struct beat_due {};
 struct notice_due {};
+/// A replicator has waited for room in its host's budget, and has that room now.
+struct budget_turn {};
 /// A peer's timer. Only the newest epoch counts.
 struct deadline_due {
   std::uint64_t epoch = 0;

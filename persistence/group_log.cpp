@@ -94,6 +94,7 @@ void group_log::begin(const log_start& start, bool voids, std::uint32_t segment)
   TROUPE_ASSERT(voids || may_keep_behind(start.before), "entries are kept behind a position that the log has");
   start_ = start;
   start_segment_ = segment;
+  configurations_.erase(configurations_.begin(), configurations_.upper_bound(start.before.index));
   if (voids) {
     clear_entries();
     if (!TROUPE_MUTANT(copy_outlives_void_log))

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <vector>
 
 namespace troupe {
@@ -56,6 +57,14 @@ public:
 
   /// Adds a record. It must continue the log.
   void append(const record_place& place, term_number term);
+
+  /// Notes the content of a record or a copy, for `configurations`.
+  void note_content(const entry_batch& batch) {
+    if ((*batch.begin()).kind == entry_kind::configuration)
+      configurations_.insert(batch.first());
+  }
+  /// Where such an entry is, or was before a truncation. Each has a record of its own.
+  [[nodiscard]] const std::set<log_index>& configurations() const { return configurations_; }
 
   /// Drops the entries from `from` on, which must be behind the start. Returns false, and changes nothing, if there are
   /// none.
@@ -115,6 +124,7 @@ private:
   std::map<std::uint32_t, std::uint64_t> bytes_by_segment_;
   /// Only while the log is read back. By their last index, which a copy shares with the record that it replaces.
   std::map<log_index, dated_place> copies_;
+  std::set<log_index> configurations_;
   bool is_partial_ = false;
 };
 

@@ -257,9 +257,11 @@ std::optional<bad_record> log_reader::take_entries(const std::string& path, std:
                                                    const record_header& header) {
   const auto& end = *log_.end;
   // The bytes outlive the batch, which lives only here.
-  if (!batch_of(header, shared_bytes{nullptr, payload}))
+  const auto batch = batch_of(header, shared_bytes{nullptr, payload});
+  if (!batch)
     return bad_record{end.offset, record_bytes(header.payload_bytes), "the entries do not match their checksum"};
-  const auto& group = this->group(header.group);
+  auto& group = this->group(header.group);
+  group.note_content(*batch);
   if (!index_entries(header))
     throw storage_error{path, end.offset,
                         "entries from index " + std::to_string(header.first.value()) + " of term "

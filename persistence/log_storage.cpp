@@ -51,6 +51,7 @@ recovered_group log_storage::recover(group_id group, std::size_t tail_bytes) {
   const auto& log = at->second;
   found.terms = log.terms();
   found.last = log.last();
+  found.configurations.emplace(std::from_range, log.configurations());
   std::size_t bytes = 0;
   auto first = log.last().next();
   for (auto place = log.places().rbegin(); place != log.places().rend() && bytes < tail_bytes; ++place) {
@@ -225,7 +226,9 @@ bool log_storage::append(group_id group, const entry_batch& batch) {
     return false;
   const auto header = header_of(record_type::entries, group, batch);
   const auto place = tail_.add(header, batch.payload().view());
-  groups_[group].append(place, batch.term());
+  auto& log = groups_[group];
+  log.append(place, batch.term());
+  log.note_content(batch);
   live_.add(place);
   return true;
 }

@@ -8,6 +8,7 @@
 #include "actors/groups/kind_levels.hpp"
 #include "actors/groups/list_plan.hpp"
 #include "actors/groups/member_repairs.hpp"
+#include "actors/groups/notice_order.hpp"
 #include "actors/log_quotes.hpp"
 #include "actors/logging.hpp"
 #include "actors/placement.hpp"
@@ -41,7 +42,8 @@ class host_keeper final : public on_loop<caf::event_based_actor> {
 public:
   host_keeper(caf::actor_config& config, host_parts parts, shared_disk disk, caf::actor its_switch)
       : on_loop{config}, parts_{std::move(parts)}, disk_{std::move(disk)}, switch_{std::move(its_switch)},
-        plan_{parts_.self, parts_.session.disk}, levels_{parts_.self, parts_.session.disk, parts_.session.boot} {}
+        plan_{parts_.self, parts_.session.disk}, levels_{parts_.self, parts_.session.disk, parts_.session.boot,
+                                                         parts_.max_program_version, parts_.options.client_deadline} {}
 
   caf::behavior make_behavior() override {
     set_down_handler([this](const caf::down_msg& m) { note_end(m.source); });
@@ -121,9 +123,11 @@ private:
   void end_turn() override {
     if (is_stopping_)
       return;
+    changed_kinds_.insert_range(levels_.update_holds(catalog_, hosts_, clock().now()));
     report_list(); // The write may take long.
     if (!is_resting_ || fault_ == disk_fault::none)
       write_list();
+    notify_listeners();
     client_.step(list_plan::is_current(catalog_, listed()) ? catalog_.version() : 0, clock().now());
     for (const auto& kind : std::exchange(changed_kinds_, {}))
       report_levels_of(kind);
@@ -133,7 +137,8 @@ private:
       request_repair(id, repair);
     for (auto& each : client_.take_requests(clock().now()))
       call_catalog(std::move(each));
-    const bool waits = is_resting_ || client_.waits() || repairs_.has_ended();
+    const bool waits =
+        is_resting_ || client_.waits() || repairs_.has_ended() || notices_.has_waiting() || levels_.awaits_setting();
     if (waits && !std::exchange(is_retry_due_, true))
       delayed_send(this, keeper_retries_every, deadline_due{});
   }
@@ -172,12 +177,13 @@ private:
     parts_.list->write(change);
     for (const auto& each : notices) {
       census_.note_replica(each.id, false);
-      if (const auto found = replicas_.find(each.id); found == replicas_.end())
+      const auto found = replicas_.find(each.id);
+      if (found == replicas_.end())
         send(disk_.persister, forget_replica{each.id});
       else if (found->second.peer)
         send(found->second.peer, stop_peer{});
       logs().info("event=replica_deleted group={}", each.id.value());
-      notify(each);
+      notices_.add(each, found != replicas_.end(), clock().now());
     }
     report_list();
   }
@@ -193,11 +199,15 @@ private:
       send(promise.peer, level_promised{promise.level});
     for (const auto& [id, replica] : change.added.replicas) {
       logs().info("event=replica_created group={} name={}", id.value(), in_log_quotes(replica.name));
-      notify(group_arrived{id, replica.kind, replica.name});
+      notices_.add({id, replica.kind, replica.name});
     }
   }
 
-  void report_list() { send(switch_, list_report{census_.count(catalog_, listed().replicas), fault_}); }
+  void report_list() {
+    auto counts = census_.count(catalog_, listed().replicas);
+    counts.version_held_by = levels_.lowest_setting().by;
+    send(switch_, list_report{std::move(counts), fault_});
+  }
 
   void fail_host(const std::string& why) {
     parts_.on_fatal(why);
@@ -217,12 +227,14 @@ private:
   void add_listener(const group_listener& listener) {
     monitor(listeners_.emplace_back(listener));
     for (const auto& [id, replica] : listed().replicas)
-      send(listener, group_arrived{id, replica.kind, replica.name});
+      if (!notices_.holds_arrival(id))
+        send(listener, group_arrived{id, replica.kind, replica.name});
   }
 
-  void notify(const auto& notice) {
-    for (const auto& each : listeners_)
-      send(each, notice);
+  void notify_listeners() {
+    for (const auto& notice : notices_.step(clock().now()))
+      for (const auto& each : listeners_)
+        std::visit([&](const auto& one) { send(each, one); }, notice);
   }
 
   caf::response_promise ask(const ask_catalog& asked) {
@@ -361,8 +373,10 @@ private:
     report_levels(replica);
     check_members(id);
     const bool is_new = opened.found->log.vote.current_term == term_number{};
-    send(switch_, replica_started{id, replica.listed.name, replica.peer, replica.listed.members, is_new});
-    std::exchange(replica.asker, {}).deliver(group_opened{replica.peer, parts_.session.start + replica.opening});
+    send(switch_,
+         replica_started{id, replica.listed.kind, replica.listed.name, replica.peer, replica.listed.members, is_new});
+    std::exchange(replica.asker, {})
+        .deliver(group_opened{replica.peer, parts_.session.start + replica.opening, {}, parts_.shared->unanswered});
     request_end_of_turn();
   }
 
@@ -390,13 +404,16 @@ private:
     request_end_of_turn();
     if (!listed().replicas.contains(id)) {
       send(disk_.persister, forget_replica{id});
+      notices_.note_end(id);
     } else if (replica.failure && !is_stopping_) {
       logs().error("event=group_failed group={} name={} why={}", id.value(), in_log_quotes(replica.listed.name),
                    in_log_quotes(*replica.failure));
-      notify(group_left{id, replica.listed.kind, replica.listed.name, group_left::reason::failed, *replica.failure});
+      notices_.add({id, replica.listed.kind, replica.listed.name, group_left::reason::failed, *replica.failure},
+                   /*is_running=*/false, clock().now());
       if (TROUPE_MUTANT(failed_replica_is_forgotten))
         send(disk_.persister, forget_replica{id});
     }
+    notify_listeners();
     quit_if_stopped();
   }
 
@@ -482,10 +499,12 @@ private:
 
   void note_sighting(const link_sighting& seen) {
     const auto* host = hosts_.find(seen.peer);
-    if (!levels_.note(seen) || host == nullptr)
+    if (!levels_.note(seen, clock().now()))
       return;
+    if (census_.note_host(seen.peer, levels_.is_connected(seen.peer)))
+      census_.note_all(catalog_, hosts_);
     for (const auto& [kind, supported] : levels_.supported())
-      if (levels_.is_upgrading(catalog_, kind, *host))
+      if (host != nullptr && levels_.is_upgrading(catalog_, kind, *host))
         changed_kinds_.insert(kind);
     request_end_of_turn();
   }
@@ -497,9 +516,12 @@ private:
   }
 
   void report_levels(const kept_replica& replica) {
-    if (replica.peer && replica.has_machine)
-      for (const auto& each : levels_.reports(catalog_, replica.listed.kind, replica.listed.members))
-        send(replica.peer, each);
+    if (!replica.peer || !replica.has_machine)
+      return;
+    if (const auto* hold = levels_.hold_of(replica.listed.kind))
+      send(replica.peer, *hold);
+    for (const auto& each : levels_.reports(catalog_, replica.listed.kind, replica.listed.members))
+      send(replica.peer, each);
   }
 
   host_parts parts_;
@@ -508,13 +530,14 @@ private:
   peer_actor root_;
   caf::actor port_;
   std::vector<group_listener> listeners_;
+  notice_order notices_;
   bool is_stopping_ = false;
 
   catalog catalog_;
   membership hosts_;
   list_plan plan_;
   catalog_client client_{catalog_, hosts_, parts_.options.client_deadline};
-  replica_census census_;
+  replica_census census_{parts_.self};
   disk_fault fault_ = disk_fault::none; ///< Why the list's last write has failed.
   log_throttle logged_;
   bool is_resting_ = false; ///< A write or a call has failed, and waits for the timer.

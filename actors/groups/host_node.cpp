@@ -8,6 +8,7 @@ namespace troupe::groups {
 void host_node::prepare(peer_parts& root, level_parts& levels) {
   const auto tail_bytes = root.options.limits.log_window_bytes;
   levels.recovered = std::make_shared<recovered_replica>(recover_replica(*root.store, group_id{}, tail_bytes));
+  levels.host = parts_.shared;
   root.disk = disk_ = open_disk(system_, std::exchange(root.store, nullptr), parts_.where.persister,
                                 parts_.where.archivist, parts_.on_fatal);
   switch_ = spawn_host_switch(system_, parts_);
@@ -17,7 +18,8 @@ void host_node::prepare(peer_parts& root, level_parts& levels) {
 }
 
 void host_node::attach(const peer_actor& root) {
-  port_ = untyped(spawn_port(system_, parts_.where.peer, root, {}, {.options = parts_.options}));
+  port_ =
+      untyped(spawn_port(system_, parts_.where.peer, root, {}, {.options = parts_.options, .calls_users_code = false}));
   caf::anon_send(root, keep_operations{.for_first_leader = true});
   caf::anon_send(switch_, host_attached{root, keeper_});
   caf::anon_send(keeper_, host_attached{root, port_});

@@ -19,6 +19,8 @@ struct host_parts {
   placements where;
   fatal_handler on_fatal; ///< For a failure of the whole host.
   std::shared_ptr<host_list> list;
+  std::shared_ptr<host_state> shared;
+  program_version max_program_version = 65'535;
   /// Throws unless the data of that kind are for this program, whose versions up to `used` may have written them.
   /// `machine` is null for a service. It runs on the keeper's thread, and may be empty.
   std::function<void(const std::string& kind, const state_machine* machine, program_version used)> check_kind = {};

@@ -29,8 +29,9 @@ class host_switch final : public group_switch<caf::event_based_actor, switched_r
   }
 
 public:
-  host_switch(caf::actor_config& config, peer_id self, const peer_options& options)
-      : group_switch{config}, self_{self}, heartbeat_{options.times.heartbeat}, deadline_{options.client_deadline} {
+  host_switch(caf::actor_config& config, peer_id self, const peer_options& options, std::shared_ptr<host_state> shared)
+      : group_switch{config}, self_{self}, shared_{std::move(shared)},
+        heartbeat_{options.times.heartbeat}, deadline_{options.client_deadline} {
     drain_mailbox_in_each_turn();
   }
 
@@ -54,7 +55,7 @@ public:
             frequent([this](const peer_news& m) { note_news(m); }),
             from_link<install_snapshot>(),
             from_link<snapshot_reply>(),
-            from_link<timeout_now>(),
+            [this](const timeout_now& m) { receive(m); },
             [this](deadline_due timer) { fire_timer(timer); },
             [this](const members_committed& m) { note_committed(m.members); },
             [this](const members_learned& m) { adopt(m.id, m.members); },
@@ -113,7 +114,17 @@ private:
       early_requests_.erase(early_requests_.begin());
   }
 
+  // No leader has term 0. With it, a host announces that it hands over all its groups.
+  void receive(const timeout_now& request) {
+    if (request.about.term == term_number{})
+      shared_->note_handover(request.about.from, clock().now());
+    else
+      deliver(request);
+  }
+
   void note_sighting(const link_sighting& seen) {
+    if (auto& boot = boots_[seen.peer]; seen.boot > boot && std::exchange(boot, seen.boot) != 0)
+      shared_->note_restart(seen.peer);
     const bool is_inward = seen.what == link_sight::inward_open || seen.what == link_sight::inward_closed;
     if (seen.what == link_sight::inward_open || seen.what == link_sight::outward_open)
       open_links_[{seen.peer, is_inward}] = seen;
@@ -163,7 +174,7 @@ private:
       remove_replica(former->second.peer.id()); // Its end has reached the keeper first.
     const auto& replica = replicas_[started.id] = {started.peer, std::move(started.members)};
     groups_of_peers_[replica.peer.id()] = started.id;
-    census_.add(started.id, std::move(started.name));
+    census_.add(started.id, std::move(started.kind), std::move(started.name));
     monitor(replica.peer);
     send(replica.peer, watch_peer{caf::actor_cast<peer_subscriber>(this)});
     if (!is_linked_)
@@ -182,10 +193,17 @@ private:
   }
 
   /// Returns who begins a new group's first election. The connected founders take turns, so that leaders are spread.
-  [[nodiscard]] peer_id first_founder(group_id group, const membership& members) const {
+  /// One that has handed over leaves its turn to the others.
+  [[nodiscard]] peer_id first_founder(group_id group, const membership& members) {
     auto founders = members.ids().incoming;
     std::erase_if(founders, [this](peer_id id) { return id != self_ && !open_links_.contains({id, true}); });
-    return members.version == 0 && !founders.empty() ? founders[group.value() % founders.size()] : nobody;
+    if (members.version != 0 || founders.empty())
+      return nobody;
+    const auto has_handed_over = [&](peer_id id) { return shared_->has_handed_over(id, clock().now()); };
+    const auto first = founders[group.value() % founders.size()];
+    const auto round = group.value() / founders.size();
+    std::erase_if(founders, has_handed_over);
+    return has_handed_over(first) && !founders.empty() ? founders[round % founders.size()] : first;
   }
 
   void remove_replica(caf::actor_id peer) {
@@ -238,7 +256,7 @@ private:
     if (*group == group_id{})
       root_news_ = news;
     else
-      census_.note(*group, news.leadership);
+      census_.note(*group, news, clock().now());
     if (!knows_leader(news.leadership))
       return;
     end_campaign(*group);
@@ -262,7 +280,8 @@ private:
   }
 
   void end_turn() override {
-    for (const auto group : pacer_.step(clock().now()))
+    const auto now = clock().now();
+    for (const auto group : pacer_.step(now - paused_until(now).value_or(duration::zero())))
       if (const auto found = replicas_.find(group); found != replicas_.end())
         send(found->second.peer, raft_event::campaign_turn{});
     if (pacer_.has_waiting() && !std::exchange(is_pacer_due_, true))
@@ -293,7 +312,7 @@ private:
 
   caf::response_promise describe_host() {
     return ask_first<peer_state>(root_, ask_state{}, [this](peer_state& root, caf::response_promise& asker) {
-      root.groups = census_.count(list_.counts);
+      root.groups = census_.count(list_.counts, clock().now());
       root.full_disk_cause = graver(root.full_disk_cause, list_.fault);
       if (list_.fault != disk_fault::none)
         add_full_disk(root.full_disks, root.id);
@@ -324,6 +343,10 @@ private:
     if (transfer_askers_.size() > 1)
       return asker;
     delayed_send(this, deadline_, deadline_due{++transfers_});
+    shared_->note_handover(self_, clock().now());
+    for (const auto& [id, link] : links_)
+      if (id != self_)
+        send(link, timeout_now{{group_id{}, self_, id, term_number{}}});
     if (root_news_.leadership.is_leader)
       hand_over_group(group_id{}, root_, root_news_.members);
     for (const auto group : census_.led())
@@ -374,6 +397,7 @@ private:
   }
 
   peer_id self_;
+  std::shared_ptr<host_state> shared_;
   duration heartbeat_;
   duration deadline_;
   caf::actor keeper_;
@@ -382,6 +406,7 @@ private:
   bool is_refused_ = false;
   std::unordered_map<caf::actor_id, group_id> groups_of_peers_;  ///< Looked up only.
   std::map<std::pair<peer_id, bool>, link_sighting> open_links_; ///< By host, and whether it has dialed.
+  std::map<peer_id, std::uint64_t> boots_;                       ///< The newest of each host.
   std::map<peer_id, instant> next_keep_alives_;
   std::map<group_id, request_vote> early_requests_;
   campaign_pacer pacer_;
@@ -400,7 +425,7 @@ private:
 } // namespace
 
 caf::actor spawn_host_switch(caf::actor_system& system, const host_parts& parts) {
-  return spawn_at<host_switch, caf::actor>(system, parts.where.peer, parts.self, parts.options);
+  return spawn_at<host_switch, caf::actor>(system, parts.where.peer, parts.self, parts.options, parts.shared);
 }
 
 } // namespace troupe::groups

@@ -18,9 +18,9 @@ peer_actor make_hosted_peer(caf::local_actor& keeper, const host_parts& host, co
     throw std::runtime_error{"the kind \"" + kind + "\" " + unsupported_level(promised, program.supported)};
   if (host.check_kind)
     host.check_kind(kind, program.machine.get(), version_in(promised));
-  level_parts levels{.is_paced = true, .recovered = std::move(found)};
+  level_parts levels{.is_paced = true, .recovered = std::move(found), .host = host.shared};
   if (program.machine) {
-    levels.options = {.own = {program.supported, promised}, .wanted = program.supported};
+    levels.options = {.own = {program.supported, promised}, .wanted = program.supported, .awaits_hold = true};
     levels.promises = caf::actor_cast<promise_keeper>(keeper.address());
     // A peer that is made again numbers its commands anew, so it needs a later session.
     levels.session = host.session;

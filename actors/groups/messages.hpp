@@ -39,6 +39,7 @@ struct group_opened {
   peer_actor peer;
   std::uint64_t start_id = 0; ///< Differs for each peer that this host has made.
   std::exception_ptr failure = {};
+  std::shared_ptr<host_budget> unanswered = {}; ///< For the group's port.
 };
 
 /// Changes the members of a group that runs here. The reply is a `change_outcome`.
@@ -63,6 +64,7 @@ struct host_attached {
 /// To the switch, which begins the peer.
 struct replica_started {
   group_id id;
+  std::string kind;
   std::string name;
   peer_actor peer;
   membership members;

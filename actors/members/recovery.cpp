@@ -17,13 +17,19 @@ std::map<log_index, membership> read_configurations(storage& store, group_id gro
       return found; // The snapshot has made the log void.
     next = at.index.next();
   }
-  while (next <= log.last)
-    for (const auto& batch : store.plan_read({group, next, log.last, read_bytes})()) {
+  const auto read = [&](log_index first, log_index last) {
+    for (const auto& batch : store.plan_read({group, first, last, read_bytes})()) {
       if (const auto entry = *batch.begin(); entry.kind == entry_kind::configuration)
         if (auto members = decode_membership(entry.content))
           found.emplace(entry.index, std::move(*members));
       next = batch.last().next();
     }
+  };
+  while (!log.configurations && next <= log.last)
+    read(next, log.last);
+  for (const auto index : log.configurations.value_or(std::vector<log_index>{}))
+    if (index >= next && index <= log.last)
+      read(index, index);
   return found;
 }
 

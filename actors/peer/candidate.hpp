@@ -31,6 +31,11 @@ public:
   [[nodiscard]] instant deadline() const { return asks_again_at_; }
   [[nodiscard]] bool is_pre_vote() const { return is_pre_vote_; }
   [[nodiscard]] const ballot& votes() const { return votes_; }
+  /// The process has paused for so long. That makes no voter late.
+  void postpone(duration by) {
+    if (open_)
+      open_->began_at += by;
+  }
   /// Returns the election that a late vote could still win, if any.
   [[nodiscard]] std::optional<election> open_election() const {
     return is_pre_vote_ ? open_ : election{round_, votes_, began_at_};

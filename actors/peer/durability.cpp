@@ -60,8 +60,8 @@ void durability::write(group_id group, const hard_state& vote, log_index last, i
   const auto issue = [&](log_index ends_at) {
     newest_ = newest_.next();
     next_.group = group;
-    const auto size = static_cast<int>(std::exchange(bytes, 0) / disk_write_bytes);
-    pending_.push_back({newest_, std::exchange(void_from_, std::nullopt), ends_at, now, size});
+    pending_bytes_ += bytes;
+    pending_.push_back({newest_, std::exchange(void_from_, std::nullopt), ends_at, now, std::exchange(bytes, 0)});
     out.push_back({newest_, std::exchange(next_, {})});
   };
   for (auto& batch : std::exchange(next_.append, {})) {
@@ -91,8 +91,10 @@ void durability::release(std::vector<peer_message>& out) {
 
 void durability::complete(write_id up_to, term_number term, instant now) {
   TROUPE_ASSERT(up_to <= newest_, "the disk answers what was asked");
-  for (; !pending_.empty() && pending_.front().id <= up_to; pending_.pop_front())
+  for (; !pending_.empty() && pending_.front().id <= up_to; pending_.pop_front()) {
     durable_last_ = pending_.front().last;
+    pending_bytes_ -= pending_.front().bytes;
+  }
   completed_ = std::max(completed_, up_to);
   reported_at_ = now;
   for (auto& each : held_)
@@ -101,6 +103,11 @@ void durability::complete(write_id up_to, term_number term, instant now) {
     else if (each.until <= completed_ && !std::holds_alternative<request_vote>(each.message))
       send(as_refusal(std::move(each.message), term));
   std::erase_if(held_, [this](const auto& each) { return each.until <= completed_; });
+}
+
+void durability::postpone(duration by, instant now) {
+  if (const auto since = busy_since())
+    reported_at_ = std::min(*since + by, now);
 }
 
 log_index durability::durable_last() const {
@@ -113,8 +120,8 @@ log_index durability::durable_last() const {
 instant durability::stalls_at(duration timeout) const {
   if (pending_.empty())
     return instant::max();
-  const auto largest = std::ranges::max_element(pending_, {}, &pending_write::size)->size;
-  return *busy_since() + timeout * std::max(largest, 1);
+  const auto largest = std::ranges::max_element(pending_, {}, &pending_write::bytes)->bytes;
+  return *busy_since() + timeout * std::max(static_cast<int>(largest / disk_write_bytes), 1);
 }
 
 std::optional<instant> durability::busy_since() const {

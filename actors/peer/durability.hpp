@@ -45,7 +45,11 @@ public:
   void release(std::vector<peer_message>& out);
   /// Notes that all writes through `up_to` are durable. A waiting reply of an earlier term becomes a refusal in `term`.
   void complete(write_id up_to, term_number term, instant now);
+  /// The process has paused for so long, and its disk's thread with it.
+  void postpone(duration by, instant now);
 
+  /// Returns the bytes of the entries that the disk has got, and has not reported yet.
+  [[nodiscard]] std::size_t pending_bytes() const { return pending_bytes_; }
   [[nodiscard]] const std::vector<entry_batch>& unwritten() const { return next_.append; }
   [[nodiscard]] bool has_more_than_entries(const hard_state& vote) const {
     return vote != written_vote_ || next_.truncate_from || next_.start;
@@ -72,7 +76,7 @@ private:
     std::optional<log_index> void_from;
     log_index last;
     instant issued_at;
-    int size; ///< In units of `disk_write_bytes`.
+    std::size_t bytes;
   };
   struct waiting_message {
     peer_message message;
@@ -85,6 +89,7 @@ private:
   std::vector<waiting_message> fresh_; ///< The messages of this step.
   std::deque<waiting_message> held_;
   std::deque<pending_write> pending_;
+  std::size_t pending_bytes_ = 0;
   hard_state written_vote_;
   log_index written_last_;
   log_index durable_last_;

@@ -27,6 +27,13 @@ public:
   /// Ends the present wait at `at`, if that is sooner.
   void hasten(instant at) { deadline_ = std::min(deadline_, at); }
 
+  /// The process has paused for so long.
+  void postpone(duration by) {
+    deadline_ += by;
+    if (vote_pending_since_)
+      *vote_pending_since_ += by;
+  }
+
   /// Notes that the peer's term or vote awaits its disk.
   void note_vote_pending(instant now) { vote_pending_since_ = vote_pending_since_.value_or(now); }
   /// Notes that both are durable. After a slow write, a peer without a leader begins a longer wait.

@@ -2,7 +2,6 @@
 
 #include "actors/peer/append.hpp"
 #include "messages/mutant_names.hpp"
-#include "troupe/dice.hpp"
 
 namespace troupe::role {
 
@@ -16,6 +15,13 @@ bool holds_commands(const std::vector<entry_batch>& batches) {
   return false;
 }
 
+std::size_t bytes_of(const std::vector<entry_batch>& batches) {
+  std::size_t bytes = 0;
+  for (const auto& batch : batches)
+    bytes += batch.size_bytes();
+  return bytes;
+}
+
 } // namespace
 
 // A peer stays a follower as long as its leader's requests arrive (§5.2). One that it refuses counts, too.
@@ -23,18 +29,15 @@ void follower::note_leader_contact(peer_id id) {
   if (peer_.leader != id)
     watch_leader(id);
   peer_.set_leader(id);
-  leader_contact_at_ = peer_.now;
+  leader_contact_at_ = peer_.awake_time();
   peer_.timer.restart(peer_.now);
 }
 
 // If that leader dies, all voters notice at once. They run in the order of their ids, so that the votes do not split.
 // The groups of a host each have another order, so that one survivor does not win them all.
 void follower::watch_leader(peer_id id) {
-  const auto place_of = [this](peer_id each) {
-    return peer_.is_paced ? dice{each.value() << 32 ^ peer_.group.value()}.roll() : each.value();
-  };
   const auto runs_earlier = [&](peer_id each) {
-    return place_of(each) < place_of(peer_.self) && each != id && peer_.members().is_voter(each);
+    return peer_.place_of(each) < peer_.place_of(peer_.self) && each != id && peer_.members().is_voter(each);
   };
   peer_.watch.follow(id, static_cast<unsigned>(std::ranges::count_if(peer_.members().members(), runs_earlier)));
 }
@@ -49,7 +52,7 @@ void follower::watch_leader(peer_id id) {
 void follower::append(const append_entries& request, append_reply reply) {
   auto& disk = peer_.disk;
   follow_log_time(request);
-  if (disk.is_congested() && !request.batches.empty()) {
+  if (!request.batches.empty() && (disk.is_congested() || !peer_.unwritten.has_room(bytes_of(request.batches)))) {
     // Too much already waits for the disk. The refusal names the durable end, so the leader resends from there.
     reply.last = disk.durable_last();
     disk.send(reply);
@@ -123,7 +126,7 @@ void follower::finish_repair(const repair& goal, log_index durable) {
 
 // Leader stickiness only prevents needless elections. No read relies on it: each needs a quorum's reply or promise.
 bool follower::is_loyal() const {
-  return leader_contact_at_ && peer_.now - *leader_contact_at_ < peer_.options.times.election_timeout_min
+  return leader_contact_at_ && peer_.awake_time() - *leader_contact_at_ < peer_.options.times.election_timeout_min
       && !peer_.watch.is_dead(peer_.now);
 }
 

@@ -30,7 +30,7 @@ private:
   void finish_repair(const repair& goal, log_index durable);
 
   raft_state& peer_;
-  std::optional<instant> leader_contact_at_; ///< Nothing until a leader of the present term has made contact.
+  std::optional<instant> leader_contact_at_; ///< In awake time. Nothing until a leader of this term makes contact.
 };
 
 } // namespace troupe::role

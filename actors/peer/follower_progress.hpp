@@ -15,6 +15,7 @@ struct follower_progress {
   log_position probe_from;       ///< That replicator's first request starts after this entry.
   member_lag lag;                ///< How far its applier is behind.
   instant sent_at{};             ///< When the newest answered request was sent.
+  instant contact_at{};          ///< The same in `raft_state::awake_time`. The follower is silent since then.
   /// matchIndex (Figure 2): its log is durably equal to the leader's up to here.
   /// It falls only if the follower has lost entries. See `leader::begin_repair` and `leader::note_rollback`.
   log_index match{};
@@ -30,7 +31,7 @@ struct follower_progress {
   std::uint64_t lease_round = 0; ///< The newest read round with which it has promised a lease.
 
   [[nodiscard]] bool is_connected(const raft_state& leader) const {
-    return sent_at > leader.now - leader.options.times.election_timeout_max;
+    return contact_at > leader.awake_time() - leader.options.times.election_timeout_max;
   }
 };
 

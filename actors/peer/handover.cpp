@@ -62,14 +62,28 @@ bool handover::is_ready(peer_id id, handover_reason reason) const {
   return id != nobody && followers_.at(id).match == peer_.log.last_index() && (is_forced(reason) || is_fit(id, reason));
 }
 
+// Under load, the follower that completes each quorum would win all groups of a host. So the others get a moment.
+bool handover::has_log(const follower_progress& one) const {
+  constexpr auto moment = std::chrono::milliseconds{100};
+  const bool has_just_begun = peer_.is_paced && open_ && peer_.now < open_->began_at + moment;
+  return one.match >= (has_just_begun ? open_->commit : peer_.log.last_index());
+}
+
 // Returns the follower with the least lag among those that could lead; `nobody` if there is none.
 // Among followers that lag alike, one that was asked less often comes first, and then one that has all entries.
+// On a host, each group prefers another of its equal followers. A host that has handed over its own groups comes last.
 peer_id handover::successor(const hand_over& request) const {
   const auto rank = [&](peer_id id) {
     const auto& one = followers_.at(id);
     const bool is_prompt = one.lag.at(peer_.now) <= peer_.options.times.election_timeout_min;
-    return std::tuple{is_fit(id, request.reason), is_prompt, -peer_.handovers.times_asked(id),
-                      one.match == peer_.log.last_index(), one.lag.applied()};
+    const bool stays = !peer_.host || !peer_.host->has_handed_over(id, peer_.now);
+    return std::tuple{is_fit(id, request.reason),
+                      is_prompt,
+                      -peer_.handovers.times_asked(id),
+                      stays,
+                      has_log(one),
+                      peer_.is_paced ? peer_.place_of(id) : 0,
+                      one.lag.applied()};
   };
   auto best = nobody;
   for (const auto& [id, one] : followers_)
@@ -118,7 +132,7 @@ change_step handover::begin(const hand_over& request) {
   }
   if (!is_optional(request.reason))
     peer_.handovers.forget_asked();
-  open_ = open_handover{request, peer_.now};
+  open_ = open_handover{request, peer_.now, peer_.commit};
   peer_.info("event=handing_over reason=", name_of(request.reason));
   return {change_step::kind::done};
 }

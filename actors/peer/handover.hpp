@@ -37,11 +37,13 @@ private:
   struct open_handover {
     hand_over request;
     instant began_at;
+    log_index commit;                           ///< At that time.
     std::optional<instant> first_asked_at = {}; ///< When the first `timeout_now` was sent.
     instant asked_at{};                         ///< When the last one was.
   };
 
   [[nodiscard]] peer_id successor(const hand_over& request) const;
+  [[nodiscard]] bool has_log(const follower_progress& one) const;
   [[nodiscard]] bool is_fit(peer_id id, handover_reason reason) const;
   [[nodiscard]] bool is_ready(peer_id id, handover_reason reason) const;
   [[nodiscard]] change_step check(const hand_over& request) const;

@@ -17,8 +17,10 @@ leader::leader(raft_state& peer) : peer_{peer} {
     if (id == peer_.self)
       continue;
     auto& one = followers_.emplace(id, fresh_follower(1)).first->second;
-    if (!peer_.rolled_back.contains(id))
-      one.sent_at = peer_.now; // The follower gets an election timeout to answer, before `tick` misses it.
+    if (peer_.rolled_back.contains(id))
+      continue;
+    one.sent_at = peer_.now;
+    one.contact_at = peer_.awake_time(); // The follower gets an election timeout to answer, before `tick` misses it.
   }
   peer_.out.followers_changed = true;
   peer_.set_leader(peer_.self);
@@ -68,7 +70,8 @@ std::optional<refusal> leader::gather(std::string_view command) {
 std::optional<refusal> leader::prepare_append(block_size size) {
   if (size.proposed > peer_.options.limits.proposal_bytes)
     return refusal::too_large;
-  const bool fits_memory = log_.can_accept(size.memory) || TROUPE_MUTANT(unbounded_uncommitted);
+  const bool fits_host = peer_.uncommitted.has_room(size.memory) && peer_.unwritten.has_room(size.memory);
+  const bool fits_memory = (log_.can_accept(size.memory) && fits_host) || TROUPE_MUTANT(unbounded_uncommitted);
   if (!fits_memory || !has_disk_space_at_quorum())
     return refusal::busy;
   const bool is_time_ready = keep_time();
@@ -102,6 +105,7 @@ bool leader::finish_step() {
   if (has_update_ || peer_.out.commit_advanced || !entries.empty()) {
     peer_.out.news = {send_deadline(), peer_.commit, peer_.log.last_index(), reads_.round(), std::move(entries)};
     peer_.out.news->is_idle = is_idle();
+    peer_.out.news->paused = peer_.paused;
     peer_.out.news->time_base = peer_.clock.base();
     peer_.out.news->read_lease = read_lease_.length_for(reads_.round());
   }
@@ -166,6 +170,7 @@ next_role leader::handle(const follower_heard& report) {
   note_if_spare(one, report); // It compares the report with the marks as they were.
   one.match = std::max(one.match, report.match);
   one.sent_at = std::max(one.sent_at, report.sent_at);
+  one.contact_at = std::max(one.contact_at, std::min(report.sent_at - report.paused, peer_.awake_time()));
   one.read_round = std::max(one.read_round, report.read_round);
   one.is_disk_full = report.is_disk_full;
   if (report.times) {
@@ -416,19 +421,19 @@ void leader::refill_rolled_back() {
 
 // A leader that no quorum has answered for an election timeout steps down (thesis 6.2).
 // For example, leader 1 can send, but receives nothing. It commits nothing, and its heartbeats prevent an election.
-next_role leader::tick(bool was_paused) {
+next_role leader::tick() {
   const auto now = peer_.now;
   const auto& times = peer_.options.times;
   if (now < looks_at_)
     return {};
   looks_at_ = is_idle() ? next_idle_beat(now, times.idle_heartbeat) : now + times.heartbeat;
-  bool has_quorum = at_quorum(&follower_progress::sent_at, now) > now - times.election_timeout_max;
+  const auto awake = peer_.awake_time();
+  bool has_quorum = at_quorum(&follower_progress::contact_at, awake) > awake - times.election_timeout_max;
   if (TROUPE_MUTANT(no_check_quorum))
     has_quorum = true;
   const bool is_stalled = now >= send_deadline();
   if (is_stalled || !has_quorum) {
-    const auto* reason = is_stalled ? "disk_stalled" : "no_quorum";
-    peer_.warn("event=step_down reason=", was_paused ? "paused" : reason);
+    peer_.warn("event=step_down reason=", is_stalled ? "disk_stalled" : "no_quorum");
     return {next_role::follower};
   }
   const auto next = yield_if_full();
@@ -528,7 +533,8 @@ bool leader::is_idle() const {
       || handover_.reason())
     return false;
   return std::ranges::all_of(followers_, [&](const auto& each) {
-    return each.second.match == peer_.log.last_index() && each.second.sent_at > peer_.now - times.election_timeout_min;
+    return each.second.match == peer_.log.last_index()
+        && each.second.contact_at > peer_.awake_time() - times.election_timeout_min;
   });
 }
 

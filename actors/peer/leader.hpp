@@ -39,7 +39,7 @@ public:
   [[nodiscard]] next_role handle(const follower_heard& report);
   /// Commits the entries and confirms the reads that a quorum has acknowledged.
   [[nodiscard]] next_role advance();
-  [[nodiscard]] next_role tick(bool was_paused);
+  [[nodiscard]] next_role tick();
   [[nodiscard]] next_role yield_if_full();
   void restart_replicator(peer_id id);
   void note_closed_link(peer_id id);

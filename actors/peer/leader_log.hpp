@@ -33,6 +33,8 @@ public:
   [[nodiscard]] bool can_accept(std::size_t memory_bytes) const { return fits(held_.bytes(), memory_bytes); }
   /// Returns whether a held block may enter the log now. Effects can be larger than the requests that were accepted.
   [[nodiscard]] bool has_room_for(const entry_block& block) const { return fits(0, memory_bytes(block)); }
+  /// Returns the memory of all that is accepted, and not committed yet.
+  [[nodiscard]] std::size_t open_bytes() const { return uncommitted_bytes_ + held_.bytes(); }
   [[nodiscard]] bool has_gathered() const { return gathered_.count() > 0; }
   [[nodiscard]] const held_blocks& held() const { return held_; }
   /// Returns whether a change of members is among the held blocks. It counts only once it is in the log.

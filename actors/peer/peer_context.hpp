@@ -77,6 +77,7 @@ struct peer_context {
   bool are_commands_resent = false;                    ///< See `peer_core_parts`.
   std::function<bool()> is_service_busy = {};          ///< Likewise.
   std::shared_ptr<const finished_index> finished = {}; ///< Likewise.
+  budget_share unapplied = {};                         ///< See `host_state`.
 
   /// Returns the time that an entry would get now, as far as this peer knows.
   /// After a restart of all nodes, log time is not set at first. This peer's wall clock stands in for it then.

@@ -1,5 +1,6 @@
 #include "actors/peer/peer_core.hpp"
 
+#include "actors/loop/pause_meter.hpp"
 #include "actors/peer/quorum.hpp"
 #include "messages/features.hpp"
 #include "messages/forwards.hpp"
@@ -13,7 +14,8 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
                                                             parts.snapshots_shorten_replay},
       hashes_{parts.options, parts.is_state_hashed}, is_named_alone_{parts.is_named_alone},
       levels_{parts.self, parts.levels}, session_start_{session_.can_number() ? parts.levels.own.promised : 1,
-                                                        parts.recovered, parts.options.times.election_timeout_max} {
+                                                        parts.recovered, parts.options.times.election_timeout_max},
+      is_lagging_{parts.is_paced} {
   session_.set_phase(session_start_.present());
   peer_.machine = parts.machine;
   peer_.are_commands_resent = parts.are_commands_resent;
@@ -28,6 +30,24 @@ peer_core::peer_core(const peer_core_parts& parts, instant now)
     raft_.keep_elapsed_time();
   if (parts.is_paced)
     raft_.pace_campaigns();
+  if (parts.host)
+    raft_.join_host(parts.host);
+  if (parts.host && parts.group != group_id{})
+    peer_.unapplied.join(parts.host->unapplied);
+}
+
+void peer_core::leave_host() {
+  raft_.leave_host();
+  peer_.unapplied.leave();
+}
+
+// Without the entry that opens a term, a leader may never commit in its term. Its followers then only need to know it.
+void peer_core::check_caught_up() {
+  const bool has_commit =
+      state_.options.term_start_no_op ? raft_.up_to_date_at(peer_.now).has_value() : state_.leader != nobody;
+  if (!caught_up_at_ && has_commit)
+    caught_up_at_ = state_.commit;
+  is_lagging_ = !caught_up_at_ || std::min(feed_.applied_index(), state_.disk.durable_last()) < *caught_up_at_;
 }
 
 void peer_core::pass_on(raft_output& out) {
@@ -83,6 +103,9 @@ peer_output peer_core::finish_step() {
   applier_watch_.admit_requests();
   feed_.note_reads();
   feed_.report_up_to_date();
+  peer_.unapplied.set(feed_.backlog_bytes());
+  if (is_lagging_)
+    check_caught_up();
   if (raft_.is_leader() && raft_.leadership()->wants_flush() && !std::exchange(is_flush_due_, true))
     peer_.emit(raft_event::flush{});
   latencies_.note_log(raft_.is_leader(), state_.log.last_index(), state_.commit, peer_.now);
@@ -122,8 +145,10 @@ void peer_core::handle(const deadline_due& timer) {
   if (timer.epoch != timer_epoch_)
     return;
   const auto due = std::exchange(timer_due_, instant::max());
-  run_raft(raft_event::tick{due});
   const auto late = std::max(peer_.now - due, duration::zero());
+  if (measures_pauses_ && late > pause_meter::tolerance)
+    run_raft(raft_event::paused{late - pause_meter::tolerance});
+  run_raft(raft_event::tick{});
   watch_evaluations(late);
   watch_applier(late);
   report_evaluation(); // It may postpone the deadlines below.
@@ -532,12 +557,14 @@ peer_core::news_key peer_core::key_of_news(instant now) const {
           evaluation_count_,
           state_.room.fault(),
           state_.history.committed().cluster_id,
-          id_floor_};
+          id_floor_,
+          is_lagging_,
+          state_.is_paced && state_.is_applier_hung};
 }
 
 peer_news peer_core::news(instant now) const {
-  const auto [leader, term, role, reported, own_levels, is_full, evaluations, fault, cluster_id, id_floor] =
-      key_of_news(now);
+  const auto [leader, term, role, reported, own_levels, is_full, evaluations, fault, cluster_id, id_floor, is_lagging,
+              is_hung] = key_of_news(now);
   const auto& members = state_.history.committed();
   return {{leader, term, std::string{role}, raft_.is_leader(), members.listed()},
           members,
@@ -545,7 +572,9 @@ peer_news peer_core::news(instant now) const {
           is_full,
           evaluation_,
           fault,
-          id_floor};
+          id_floor,
+          is_lagging,
+          is_hung};
 }
 
 bool peer_core::lacks_room(instant now) const {

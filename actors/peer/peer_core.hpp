@@ -35,6 +35,7 @@ struct peer_core_parts {
   bool keeps_elapsed_time = false;                     ///< See `log_clock::keep_elapsed_time`.
   bool is_named_alone = false; ///< Its node's settings name no other member, so an empty disk would found a cluster.
   bool is_paced = false;       ///< See `raft_state::is_paced`.
+  std::shared_ptr<host_state> host = {}; ///< Null unless the peer runs on a host of groups.
 };
 
 /// That member is reached at a new address. The peer ignores members that have none.
@@ -75,6 +76,8 @@ public:
   template <class Event>
   [[nodiscard]] peer_output step(Event& event, instant now) {
     peer_.now = now;
+    if (new_pause_ > duration::zero()) [[unlikely]]
+      run_raft(raft_event::paused{std::exchange(new_pause_, {})});
     if (is_for_this_peer(event))
       handle(std::move(event));
     return finish_step();
@@ -90,6 +93,16 @@ public:
   /// Sets the wall clock for the next steps, in microseconds since 1970. It must have been read before `now`.
   void set_wall_time(std::int64_t wall, instant before, instant now) { raft_.set_wall_time(wall, before, now); }
 
+  /// Sets the sum of the process's pauses for the next step. Without one, the peer goes by its own timer's delays.
+  void set_pauses(std::optional<duration> sum) {
+    new_pause_ += sum && pauses_ ? std::max(*sum - *pauses_, duration::zero()) : duration::zero();
+    pauses_ = sum;
+    measures_pauses_ = !sum;
+  }
+
+  /// Returns its shares of its host's budgets. No step may follow.
+  void leave_host();
+
   /// Keeps the label for the next report of its evaluation. That has no output, so it needs no step.
   void note_label(evaluation_labelled event) { evaluations_.handle(std::move(event)); }
 
@@ -102,7 +115,7 @@ public:
 
   [[nodiscard]] peer_news news(instant now) const;
   using news_key = std::tuple<peer_id, term_number, std::string_view, std::uint64_t, level_state, bool, std::uint64_t,
-                              disk_fault, std::uint64_t, std::uint64_t>;
+                              disk_fault, std::uint64_t, std::uint64_t, bool, bool>;
   /// Returns a value that changes when `news` does, and is cheap enough for each step.
   [[nodiscard]] news_key key_of_news(instant now) const;
 
@@ -133,6 +146,7 @@ private:
 
   void handle(const level_report& report) { run_levels(report); }
   void handle(level_promised durable) { run_levels(durable); }
+  void handle(version_hold hold) { run_levels(hold); }
   void handle(level_asked asked);
 
   void handle(client_batch&& batch);
@@ -186,6 +200,7 @@ private:
     return out;
   }
   void run_levels(const auto& event) { pass_on(levels_.step(event, level_context(), peer_.now)); }
+  void check_caught_up();
   void tick_levels();
   void start_session();
   [[nodiscard]] level_agreement::context level_context() const;
@@ -235,8 +250,13 @@ private:
   clock_warnings clock_warnings_;
   latency_meter latencies_;
 
-  instant logs_offer_at_{}; ///< When the next early offer of a snapshot may be logged.
-  std::string waits_for_;   ///< Why its cluster is not founded yet.
+  instant logs_offer_at_{};        ///< When the next early offer of a snapshot may be logged.
+  std::string waits_for_;          ///< Why its cluster is not founded yet.
+  std::optional<duration> pauses_; ///< See `set_pauses` for these three.
+  duration new_pause_{};
+  bool measures_pauses_ = false;
+  bool is_lagging_; ///< See `peer_news::is_lagging`.
+  std::optional<log_index> caught_up_at_;
   bool is_flush_due_ = false;
   instant timer_due_ = instant::max();
   std::uint64_t timer_epoch_ = 0;

@@ -36,6 +36,10 @@ raft_output raft::finish_step() {
     writes_now = leading()->finish_step();
   if (writes_now)
     peer_.disk.write(peer_.group, peer_.vote, peer_.log.last_index(), peer_.now, peer_.out.writes);
+  if (peer_.host) {
+    peer_.uncommitted.set(is_leader() ? leadership()->log().open_bytes() : 0);
+    peer_.unwritten.set(peer_.disk.pending_bytes());
+  }
   peer_.disk.release(peer_.out.send);
   if (awaits_own_vote())
     peer_.timer.note_vote_pending(peer_.now);
@@ -65,7 +69,21 @@ void raft::handle_always(raft_event::begin) {
 
 void raft::handle_always(raft_event::stop) {
   phase_ = phase::stopped;
+  peer_.uncommitted.set(0);
   become({next_role::follower});
+}
+
+void raft::join_host(std::shared_ptr<const host_state> host) {
+  peer_.host = std::move(host);
+  if (peer_.group == group_id{}) // The catalog always has room.
+    return;
+  peer_.uncommitted.join(peer_.host->uncommitted);
+  peer_.unwritten.join(peer_.host->unwritten);
+}
+
+void raft::leave_host() {
+  peer_.uncommitted.leave();
+  peer_.unwritten.leave();
 }
 
 void raft::set_applied(log_index index, std::optional<std::int64_t> time_offset) {
@@ -76,10 +94,11 @@ void raft::set_applied(log_index index, std::optional<std::int64_t> time_offset)
 }
 
 void raft::trim_unneeded_log(log_index applied) {
-  if (peer_.log.window_bytes() <= small_window_bytes)
+  const auto most_bytes = std::min(small_window_bytes, peer_.options.limits.log_window_bytes);
+  if (peer_.log.window_bytes() <= most_bytes)
     return;
   const auto replicated = is_leader() ? leadership()->least_connected_match() : applied;
-  peer_.log.trim(small_window_bytes, std::min({applied, replicated, peer_.disk.durable_last()}).next());
+  peer_.log.trim(most_bytes, std::min({applied, replicated, peer_.disk.durable_last()}).next());
 }
 
 // -- terms and roles (§5.1) ------------------------------------------------------------------------------------------
@@ -146,10 +165,9 @@ instant raft::next_deadline() const {
 }
 
 // One timer serves all roles. For a follower and a candidate, the election timeout goes first.
-void raft::handle(raft_event::tick event) {
-  const bool was_paused = note_pause(peer_.now - event.due);
+void raft::handle(raft_event::tick) {
   if (is_leader())
-    become(leading()->tick(was_paused));
+    become(leading()->tick());
   else if (peer_.now >= election_deadline())
     handle_election_timeout();
   else if (is_candidate())
@@ -158,14 +176,21 @@ void raft::handle(raft_event::tick event) {
     become(following()->tick());
 }
 
-// Returns whether the timer was so late that a leader may have lost its term. That only affects what is logged.
-bool raft::note_pause(duration late) {
-  if (late < peer_.options.times.election_timeout_min / 2)
-    return false;
-  peer_.counters.longest_pause = std::max(peer_.counters.longest_pause, late);
-  peer_.warn("event=paused ms=", late / std::chrono::milliseconds{1},
-             " why=\"the process was stopped, or had no processor\"");
-  return true;
+// For example, all machines stand still for 6 s. No leader has lost its followers, and no follower its leader.
+// A leader that has paused alone learns of its successor from the first reply. Reads, leases and log time keep to the
+// real clock, so no safety rule depends on this.
+void raft::handle_always(raft_event::paused event) {
+  peer_.paused += event.span;
+  peer_.timer.postpone(event.span);
+  peer_.disk.postpone(event.span, peer_.now);
+  if (is_candidate())
+    campaigning()->postpone(event.span);
+  if (event.span < peer_.options.times.election_timeout_min / 2)
+    return;
+  peer_.counters.longest_pause = std::max(peer_.counters.longest_pause, event.span);
+  if (peer_.group == group_id{}) // A node's other groups have had the same pause.
+    peer_.warn("event=paused ms=", event.span / std::chrono::milliseconds{1},
+               " why=\"the process was stopped, or had no processor\"");
 }
 
 // At its election timeout, a follower or candidate starts an election (§5.2). Here a pre-vote comes first (thesis 9.6).
@@ -207,7 +232,7 @@ bool raft::take_turn() {
 void raft::handle(raft_event::campaign_turn) {
   turn_ = turn::given;
   if (!is_leader())
-    handle(raft_event::tick{peer_.now});
+    handle(raft_event::tick{});
   if (std::exchange(turn_, turn::none) == turn::given)
     peer_.out.campaign = {.wants_turn = false};
 }

@@ -46,6 +46,9 @@ public:
   void set_clock_offset(std::int64_t offset) { peer_.clock.note_clock_offset(offset); }
   /// See `raft_state::is_paced`.
   void pace_campaigns() { peer_.is_paced = true; }
+  /// See `raft_state::host`. A peer that has joined one leaves it at its end.
+  void join_host(std::shared_ptr<const host_state> host);
+  void leave_host();
   /// Sets the feature levels, which read leases depend on. The first call comes before `raft_event::begin`.
   void set_levels(const level_state& levels) { peer_.levels = levels; }
   /// Notes that the state machine has applied the log up to `index`.
@@ -112,7 +115,7 @@ private:
   void handle(const persisted& report);
   void handle(const piece_stored& report) { receiver_.handle(report); }
   void handle(const reception_failed& report) { receiver_.handle(report); }
-  void handle(raft_event::tick event);
+  void handle(raft_event::tick);
   void handle(raft_event::flush event);
   void handle(const raft_event::evaluated& event);
   void handle(raft_event::committed event);
@@ -124,6 +127,7 @@ private:
 
   // These also come before the peer begins, and after it has stopped.
   void handle_always(raft_event::begin);
+  void handle_always(raft_event::paused event);
   void handle_always(const disk_room& report);
   void handle_always(raft_event::stop);
   void handle_always(const raft_event::propose& event);
@@ -142,7 +146,6 @@ private:
   /// Requires `has_higher_term(about)`: a term never falls.
   void adopt_higher_term(const envelope& about);
 
-  [[nodiscard]] bool note_pause(duration late);
   void handle_election_timeout();
   [[nodiscard]] bool take_turn();
   [[nodiscard]] bool note_timeout_if_full();

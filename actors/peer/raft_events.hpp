@@ -16,9 +16,11 @@ namespace raft_event {
 struct begin {};
 /// From here on the peer sends nothing, and refuses commands and reads.
 struct stop {};
-/// Time has passed. If `due`, when the timer was to fire, is long ago, the process was paused.
-struct tick {
-  instant due;
+/// Time has passed.
+struct tick {};
+/// The process has not run for so long since the last event. That time counts for no silence.
+struct paused {
+  duration span;
 };
 /// Commands enter the leader's log at once. They reach disk and followers with the next `flush`.
 struct propose {

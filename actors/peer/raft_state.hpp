@@ -5,6 +5,7 @@
 #include "actors/members/history.hpp"
 #include "actors/peer/durability.hpp"
 #include "actors/peer/election_timer.hpp"
+#include "actors/peer/host_state.hpp"
 #include "actors/peer/leader_watch.hpp"
 #include "actors/peer/log.hpp"
 #include "actors/peer/policies/apply_backlog.hpp"
@@ -15,6 +16,7 @@
 #include "messages/feature_level.hpp"
 #include "messages/features.hpp"
 #include "messages/mutant_names.hpp"
+#include "troupe/dice.hpp"
 
 namespace troupe {
 
@@ -25,7 +27,7 @@ struct peer_counters {
   std::uint64_t elections_started = 0;
   std::uint64_t leader_changes = 0;
   duration longest_leader_silence{}; ///< Between two messages of the latest leader, in its term.
-  duration longest_pause{};          ///< By how much the peer's own timer was late.
+  duration longest_pause{};          ///< Of its process.
   std::int64_t time_set_back = 0;    ///< The microseconds that this peer has asked for as leader.
   std::uint64_t lease_reads = 0;     ///< Batches of reads that it has confirmed without a round.
 };
@@ -47,6 +49,12 @@ struct raft_state {
              peer_options given);
 
   [[nodiscard]] term_number term() const { return vote.current_term; }
+  /// Returns the time without the pauses of this process. Silences are measured by it.
+  [[nodiscard]] instant awake_time() const { return now - paused; }
+  /// Returns that member's place in an order that is alike at all members. Each group of a host has another order.
+  [[nodiscard]] std::uint64_t place_of(peer_id id) const {
+    return is_paced ? dice{id.value() << 32 ^ group.value()}.roll() : id.value();
+  }
   [[nodiscard]] const configuration& members() const { return history.ids(); }
   [[nodiscard]] envelope to(peer_id receiver) const { return {group, self, receiver, term()}; }
   /// Returns false while the log may lack entries that this peer has acknowledged (`hard_state::lost`).
@@ -138,6 +146,10 @@ struct raft_state {
   instant deferred_until = instant::min(); ///< See `should_defer_election`.
   /// It shares its host with many groups, and begins a pre-vote only in its turn. See `groups::campaign_pacer`.
   bool is_paced = false;
+  std::shared_ptr<const host_state> host; ///< Null unless it runs on a host of groups.
+  budget_share uncommitted;               ///< Its shares of that host's budgets.
+  budget_share unwritten;
+  duration paused{}; ///< The sum of all `raft_event::paused`.
   peer_counters counters;
 
   instant now{};              ///< The time of the present step.

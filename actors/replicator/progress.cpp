@@ -46,6 +46,7 @@ void progress::handle(const leader_news& news) {
   is_idle_ = news.is_idle;
   time_base_ = news.time_base;
   times_ = news.times;
+  paused_ = news.paused;
   take_in(news.appended);
 }
 
@@ -83,6 +84,7 @@ void progress::handle(const lost_request& lost) {
 
 // Any answer in this term acknowledges the leader, as of when the question was sent.
 void progress::hear(const std::optional<sent_request>& sent, std::uint64_t read_round, const follower_times& times) {
+  replied_at_ = now_;
   if (sent)
     losses_ = 0;
   if (sent && transfer())
@@ -90,8 +92,10 @@ void progress::hear(const std::optional<sent_request>& sent, std::uint64_t read_
   out_.heard = follower_heard{about_.to,        about_.term,           incarnation_,
                               match_,           sent ? read_round : 0, sent ? sent->sent_at : instant{},
                               is_follower_full_};
-  if (sent)
+  if (sent) {
     out_.heard->times = times;
+    out_.heard->paused = sent->paused;
+  }
   out_.heard->is_rolled_back = is_rolled_back_;
 }
 
@@ -184,6 +188,8 @@ void progress::handle(const entries_fetched& fetched) {
   if (!fetched.snapshot && !transfer() && fetched.previous.index.next() == next_) {
     previous_ = fetched.previous;
     take_in(fetched.batches);
+    const bool lacks_room = outbox_.empty() && !fetched.batches.empty();
+    fetch_bytes_ = std::max(options_.limits.request_bytes, lacks_room ? fetched.batches.front().size_bytes() : 0);
   }
 }
 
@@ -192,12 +198,19 @@ void progress::handle(const entries_fetched& fetched) {
 progress_output progress::finish_step() {
   send_what_may_go();
   settle_notice();
+  if (share_ != nullptr)
+    settle_budget();
   if (!std::exchange(is_beat_timer_set_, true))
     out_.beat_at = next_beat();
   const auto due = std::min(batch_due_.value_or(instant::max()), notice_due_.value_or(instant::max()));
   if (due < (notice_timers_.empty() ? instant::max() : notice_timers_.back()))
     out_.notice_at = notice_timers_.emplace_back(due);
   return std::exchange(out_, {});
+}
+
+void progress::handle(budget_turn) {
+  send_what_may_go();
+  share_->end_turn();
 }
 
 void progress::handle(beat_due) {
@@ -224,10 +237,12 @@ void progress::tick() {
   send_what_may_go();
   const bool notice = notice_due_ && now_ >= *notice_due_;
   const bool beats = now_ >= next_beat() || notice;
-  if (may_speak() && beats)
+  if (may_speak() && beats) {
     send_heartbeat();
-  else if (now_ >= next_beat())
+  } else if (now_ >= next_beat()) {
     last_told_at_ = now_; // Silenced: look again one interval later.
+    owes_beat_ = true;
+  }
   // This one stays behind the entries on the link: a refusal or a success tells which of the request and the answer
   // was lost. It also leaves while steady reads keep the next heartbeat from falling due.
   if (may_speak() && (beats || tries_again) && are_entries_overdue())
@@ -241,9 +256,30 @@ void progress::take_in(const std::vector<entry_batch>& batches) {
     // What does not follow on, or does not fit, is fetched when its turn comes.
     if (transfer() || !previous_ || outbox_end() != batch.first() || outbox_bytes_ >= options_.limits.in_flight_bytes)
       return;
+    if (share_ != nullptr && (is_absent() || !share_->may_hold(held_bytes() + batch.size_bytes())))
+      return;
     outbox_bytes_ += batch.size_bytes();
     outbox_.push_back(batch);
   }
+}
+
+std::size_t progress::held_bytes() const {
+  const auto* snapshot = std::get_if<snapshot_transfer>(&mode_);
+  return outbox_bytes_ + in_flight_bytes_ + (fetching_ ? fetch_bytes_ : 0) + (snapshot ? snapshot->held_bytes() : 0);
+}
+
+bool progress::is_absent() const {
+  return now_ - replied_at_ > options_.times.election_timeout_min;
+}
+
+// A replica that does not run answers nothing, and would keep its share from the other groups for good.
+// So an absent follower gets only heartbeats. One whose disk hangs still answers those, and its share counts.
+void progress::settle_budget() {
+  if (!is_absent())
+    return share_->set(held_bytes());
+  outbox_.clear();
+  outbox_bytes_ = 0;
+  share_->set(0);
 }
 
 bool progress::window_is_open() const {
@@ -290,6 +326,8 @@ std::vector<entry_batch> progress::copy_request(std::size_t max_bytes) {
 void progress::send_what_may_go() {
   batch_due_.reset();
   send_entries();
+  if (owes_beat_ && may_speak()) // After a pause, the leader's news may come behind the timer.
+    send_heartbeat();
   // A read waits for a round trip: it does not wait for the next heartbeat as well.
   if (read_round_ > round_told_ && may_speak() && !(spare_.reads && gathers(last_told_at_)))
     send_heartbeat();
@@ -335,6 +373,7 @@ void progress::send(std::vector<entry_batch> batches, log_position previous) {
   sent.previous = sent.last = previous;
   sent.match = match_;
   sent.sent_at = now_;
+  sent.paused = paused_;
   for (const auto& batch : batches) {
     sent.bytes += batch.size_bytes();
     sent.entries += batch.count();
@@ -381,6 +420,7 @@ void progress::remember(const sent_request& sent) {
 void progress::note_told() {
   last_told_at_ = now_;
   round_told_ = read_round_;
+  owes_beat_ = false;
 }
 
 // Where a heartbeat feels. While entries are on their way it stands on what the follower is known to have: it overtakes
@@ -485,7 +525,7 @@ void progress::fetch_if_needed() {
   const bool lacks_entries = outbox_.empty() && next_ <= last_;
   if (fetching_ || (previous_ && !lacks_entries))
     return;
-  if (is_streaming() && !window_is_open())
+  if ((is_streaming() && !window_is_open()) || !claim(fetch_bytes_))
     return;
   fetching_ = true;
   out_.fetch = fetch_entries{about_.to, about_.term, incarnation_, next_, options_.limits.request_bytes};

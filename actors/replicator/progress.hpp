@@ -2,6 +2,7 @@
 /// The core of a replicator: what one follower has, what is on its way to it, and what to send next.
 #pragma once
 
+#include "actors/peer/host_budget.hpp"
 #include "actors/replicator/snapshot_transfer.hpp"
 #include "messages/mutant.hpp"
 #include "messages/replication.hpp"
@@ -34,10 +35,14 @@ public:
   progress(envelope about, std::uint32_t incarnation, log_position probe_from, peer_options options,
            troupe::repair repair = {});
 
+  /// From now on, entries and pieces need room in `share`, which must outlive this. `budget_turn` ends each wait.
+  void use_budget(budget_share& share) { share_ = &share; }
+
   /// `event` is anything that has a `handle` below.
   template <class Event>
   [[nodiscard]] progress_output step(const Event& event, instant now) {
     now_ = now;
+    replied_at_ = std::min(replied_at_, now);
     handle(event);
     return finish_step();
   }
@@ -81,6 +86,7 @@ private:
     std::size_t bytes = 0;
     std::size_t entries = 0; ///< 0 for a heartbeat, and for what is given up: its answer still shows contact.
     instant sent_at{};
+    duration paused{}; ///< See `leader_news::paused`.
     bool is_lost = false; ///< Somebody said so. An answer that comes all the same counts.
   };
 
@@ -94,6 +100,7 @@ private:
   void handle(const lost_request& lost);
   void handle(const entries_fetched& fetched);
   void handle(const piece_fetched& fetched);
+  void handle(budget_turn);
   void handle(beat_due);
   void handle(troupe::notice_due);
   /// Lets time pass: heartbeats, commit notices, requests nobody answered.
@@ -102,6 +109,10 @@ private:
   [[nodiscard]] progress_output finish_step();
   [[nodiscard]] snapshot_transfer* transfer() { return std::get_if<snapshot_transfer>(&mode_); }
   void take_in(const std::vector<entry_batch>& batches);
+  [[nodiscard]] std::size_t held_bytes() const;
+  [[nodiscard]] bool is_absent() const;
+  [[nodiscard]] bool claim(std::size_t bytes) { return share_ == nullptr || (!is_absent() && share_->claim(bytes)); }
+  void settle_budget();
   void send_what_may_go();
   void send_entries();
   [[nodiscard]] bool gathers(instant since);
@@ -159,6 +170,11 @@ private:
   std::deque<entry_batch> outbox_; ///< Consecutive, from `next_` on; empty while `previous_` is not known.
   std::size_t outbox_bytes_ = 0;
   bool fetching_ = false;
+  budget_share* share_ = nullptr;
+  std::size_t fetch_bytes_ = options_.limits.request_bytes; ///< The room that a fetch needs. A large entry raises it.
+  instant replied_at_ = instant::max();                     ///< At first, the time of the first step.
+  duration paused_{};
+  bool owes_beat_ = false; ///< A heartbeat fell due while the lease had lapsed.
   bool is_follower_full_ = false; ///< Its disk takes no commands; it is asked again with each heartbeat.
   bool is_held_back_ = false;     ///< Until then.
   bool is_rolled_back_ = false;   ///< Only heartbeats go from then on. The leader decides when to refill it.

@@ -53,6 +53,8 @@ void progress::advance_transfer() {
   switch (transfer()->next()) {
   case snapshot_transfer::step::ask: send_piece(transfer()->offset(), {}); break;
   case snapshot_transfer::step::fetch:
+    if (!claim(transfer()->piece_bytes()))
+      break;
     transfer()->fetching();
     out_.fetch_piece = fetch_piece{about_.to,
                                    about_.term,
@@ -69,6 +71,7 @@ void progress::send_piece(std::uint64_t offset, shared_bytes bytes) {
   sent_request sent;
   sent.number = ++number_;
   sent.sent_at = now_;
+  sent.paused = paused_;
   remember(sent);
   transfer()->sent(sent.number, bytes.size(), now_);
   install_snapshot piece;

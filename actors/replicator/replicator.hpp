@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actors/peer/handles.hpp"
+#include "actors/peer/host_budget.hpp"
 #include "actors/placement.hpp"
 #include "messages/protocol.hpp"
 #include "troupe/peer_options.hpp"
@@ -19,6 +20,7 @@ struct replicator_parts {
   peer_options options;
   peer_actor leader;
   raft_actor follower;
+  std::shared_ptr<host_budget> budget = {}; ///< Of all that its host sends to the follower's. May be null.
 };
 
 /// Makes a replicator. It is silent until the leader's first news, and whenever its lease has lapsed.

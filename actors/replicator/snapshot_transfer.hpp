@@ -23,6 +23,8 @@ public:
   /// Returns where the next piece begins.
   [[nodiscard]] std::uint64_t offset() const { return pieces_.empty() ? received_ : pieces_.back().end; }
   [[nodiscard]] std::size_t piece_bytes() const;
+  /// Returns the bytes that are being read, or on their way.
+  [[nodiscard]] std::size_t held_bytes() const { return offset() - received_ + (is_fetching_ ? piece_bytes() : 0); }
 
   /// What is to be sent next: a question, first, for what the follower has of it already; then piece after piece.
   enum class step { ask, fetch, wait };

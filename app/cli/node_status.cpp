@@ -14,7 +14,25 @@ namespace troupe {
 
 namespace {
 
+/// Names the kinds of a `group_host` that have more than one version.
+std::string kinds_in_words(const nlohmann::json& hosted) {
+  std::string words;
+  const auto kinds = hosted.value("kinds", nlohmann::json::object());
+  for (const auto& [kind, its] : kinds.items()) {
+    const auto& version = its.at("program_version");
+    const auto& supported = its.at("supported_version");
+    if (supported != 1)
+      words += (words.empty() ? "" : ", ") + kind + " at version " + version.dump()
+          + (version != supported ? " of " + supported.dump() : "");
+  }
+  if (const auto holder = hosted.value("version_held_by", nlohmann::json{}); !holder.is_null())
+    words += (words.empty() ? "node " : "; node ") + holder.dump() + " has set max_program_version";
+  return words;
+}
+
 std::string program_in_words(const nlohmann::json& status) {
+  if (status.contains("hosted_groups"))
+    return kinds_in_words(status.at("hosted_groups"));
   if (!status.contains("program_version"))
     return {};
   auto words = "version " + status.at("program_version").dump();

@@ -36,6 +36,15 @@ metric_value clock_errors_by_member(from s) {
   return all;
 }
 
+metric_value version_in_force(from s) {
+  if (!s.peer.groups)
+    return s.peer.version;
+  labelled_values all{"kind"};
+  for (const auto& each : s.peer.groups->kinds)
+    all.values.emplace_back(each.kind, each.version);
+  return all;
+}
+
 metric_value full_disk_by_cause(from s) {
   labelled_values all{"cause"};
   for (const auto each : {disk_fault::no_space, disk_fault::no_inodes, disk_fault::quota, disk_fault::missing_files,
@@ -141,7 +150,7 @@ constexpr metric_spec<node_status> node_metric_specs[] = {
      READ(s.peer.promised_level)},
     {"raft_supported_level", "raft:raft_supported_level", "The highest feature level that this node supports.",
      READ(s.peer.supported_level)},
-    {"program_version", "", "The version of an embedding program that is in force.", READ(s.peer.version)},
+    {"program_version", "", "The version of an embedding program that is in force. A `group_host` has one for each kind.", version_in_force},
     {"raft_elections_started_total", "raft:raft_elections_started", "Elections that this node began.",
      READ(s.peer.elections_started)},
     {"raft_leader_changes_total", "raft:raft_leader_changes", "Times that this node learned of a new leader.",
@@ -232,8 +241,12 @@ constexpr metric_spec<node_status> node_metric_specs[] = {
     {"host_groups_led", "", "Of those, the groups that it leads.", of_host<&group_counts::led>},
     {"host_groups_without_leader", "", "Its running groups that know no leader.",
      count_at_host<&group_counts::leaderless>},
-    {"host_groups_degraded", "", "Groups of all hosts that wait for a new disk, or for a member to catch up.",
+    {"host_groups_degraded", "", "Groups of all hosts that wait for a host, a new disk or a new member.",
      count_at_host<&group_counts::degraded>},
+    {"host_groups_lagging", "", "Its running groups that have not caught up since they were made.",
+     count_at_host<&group_counts::lagging>},
+    {"host_groups_hanging", "", "Its replicas whose state machine or service hangs.",
+     count_at_host<&group_counts::hanging>},
     {"host_leader_changes_total", "", "Times that one of its groups learned of a new leader.",
      of_host<&group_counts::leader_changes>},
 

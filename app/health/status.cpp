@@ -151,21 +151,35 @@ void add_group_problems(std::vector<cluster_problem>& problems, const group_coun
       {"group_stopped", host, " of " + std::to_string(groups.replicas) + " replicas do not run" + at,
        "wait until its program has made them; if one has failed, the log event group_failed has the reason"});
   add(groups.degraded,
-      {"group_degraded", nobody, " of the cluster's groups wait for a host's new disk, or for a member to catch up",
-       "stop no other host meanwhile; if that lasts, check that the new member's host runs, and makes those groups"});
+      {"group_degraded", nobody, " of the cluster's groups wait for a host, for its new disk, or for a new member",
+       "stop no other host meanwhile; if that lasts, check that each member's host runs, and makes those groups"});
+  add(groups.lagging,
+      {"group_lagging", host, " of " + std::to_string(groups.running) + " groups have not caught up yet" + at,
+       "stop no other host meanwhile; if that lasts, check this host's disk and its links"});
+  add(groups.hanging,
+      {"group_hanging", host, " replicas hang in their state machine or service" + at,
+       "only a restart ends that code; if a command hangs again then, mend the program, or remove that group"});
 }
 
 nlohmann::ordered_json groups_json(const group_counts& groups) {
   const auto json_of = [](const troubled_groups& some) {
     return nlohmann::ordered_json{{"count", some.count}, {"oldest_id", some.oldest.value()}, {"first", some.names}};
   };
+  auto kinds = nlohmann::ordered_json::object();
+  for (const auto& each : groups.kinds)
+    kinds[each.kind] = {{"program_version", each.version}, {"supported_version", each.supported_version}};
+  const auto holder = groups.version_held_by;
   return {{"replicas", groups.replicas},
           {"running", groups.running},
           {"led", groups.led},
           {"newest_id", groups.newest.value()},
           {"without_leader", json_of(groups.leaderless)},
           {"stopped", json_of(groups.stopped)},
-          {"degraded", json_of(groups.degraded)}};
+          {"degraded", json_of(groups.degraded)},
+          {"lagging", json_of(groups.lagging)},
+          {"hanging", json_of(groups.hanging)},
+          {"kinds", std::move(kinds)},
+          {"version_held_by", or_null(holder == nobody ? std::nullopt : std::optional{holder.value()})}};
 }
 
 void add_diagnosis(nlohmann::ordered_json& json, const diagnosis& found, const node_status& status) {

@@ -141,6 +141,13 @@ struct troubled_groups {
   std::vector<std::string> names = {}; ///< Of the oldest `most_names`.
 };
 
+/// The program version of one kind, at one `group_host`.
+struct kind_version {
+  std::string kind;
+  program_version version = 1;           ///< The lowest that is in force among its running replicas of that kind.
+  program_version supported_version = 1; ///< By its program, within its `max_program_version`.
+};
+
 /// The groups of one `group_host`, without its catalog.
 struct group_counts {
   std::uint64_t replicas = 0;       ///< On its disk.
@@ -149,8 +156,12 @@ struct group_counts {
   std::uint64_t leader_changes = 0; ///< How often one has learned of a new leader, since the host's start.
   troubled_groups stopped = {};     ///< Replicas that do not run.
   troubled_groups leaderless = {};  ///< Running ones that know no leader.
-  troubled_groups degraded = {};    ///< Groups of all hosts with a member whose disk is gone, or that catches up.
+  troubled_groups degraded = {};    ///< Groups of all hosts with a member that is away, lacks its disk, or is new.
   group_id newest = {};             ///< The highest id that this host knows.
+  troubled_groups lagging = {};     ///< Running ones that have not caught up with their leader since they were made.
+  troubled_groups hanging = {};     ///< Replicas whose state machine or service hangs, also deleted ones.
+  std::vector<kind_version> kinds = {}; ///< Of its running replicas, in the order of their names.
+  peer_id version_held_by = {};         ///< The host with the lowest `max_program_version`; `nobody` if none has one.
 };
 
 /// The remote clients of one host. See `node_config::clients`.

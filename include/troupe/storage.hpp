@@ -74,6 +74,9 @@ struct recovered_group {
   log_index last;
   /// The newest entries, consecutive up to `last`, about as many bytes as asked for; older ones come by `plan_read`.
   std::vector<entry_batch> tail;
+  /// Optional: the index of each entry of the kind `configuration`. Further indices do no harm.
+  /// Without it, a start reads all entries behind the newest snapshot to find those.
+  std::optional<std::vector<log_index>> configurations = {};
 };
 
 /// Which entries to read back.

@@ -11,13 +11,13 @@ void agenda_driver::handle(const applied& report) {
     return;
   report_ = report.agenda;
   peer_.has_too_many_effects = report_->effect_bytes >= peer_.state.options.effect_bytes;
-  clients_.handle(report_->sessions, peer_.now);
+  clients_.handle(report_->sessions, awake_time());
 }
 
 void agenda_driver::handle(const signs_of_life& signs) {
   const auto& state = peer_.state;
   if (state.leader == nobody || state.leader == state.self)
-    return clients_.handle(signs, peer_.now);
+    return clients_.handle(signs, awake_time());
   std::string ids;
   for (const auto each : signs.sessions)
     put_numbers(ids, each);
@@ -28,7 +28,7 @@ void agenda_driver::handle(forwarded::live_sessions live) {
   signs_of_life signs;
   for (number_reader in{live.ids}; !in.rest().empty();)
     signs.sessions.push_back(in.next());
-  clients_.handle(signs, peer_.now);
+  clients_.handle(signs, awake_time());
 }
 
 std::optional<entry_block> agenda_driver::advance_with_report() {
@@ -37,14 +37,12 @@ std::optional<entry_block> agenda_driver::advance_with_report() {
     hand_out_effects();
   silent_.clear();
   const bool watches = term_ != term_number{} && !peer_.has_too_many_effects;
-  if (watches) {
+  if (watches)
     silent_ = silences_.step(report_->silences, peer_);
-    clients_.note_step(peer_.now);
-  }
   if (!may_propose() || peer_.now < retries_at_)
     return std::nullopt;
   if (watches)
-    silent_.append_range(clients_.take_overdue(peer_.now));
+    silent_.append_range(clients_.take_overdue(awake_time()));
   if (!wants_entry())
     return std::nullopt;
   entry_block_builder entries;
@@ -73,7 +71,7 @@ void agenda_driver::follow_leadership() {
   proposed_ = {};
   retries_at_ = {};
   silences_ = {};
-  clients_.restart();
+  clients_.restart(awake_time());
 }
 
 void agenda_driver::hand_out_effects() {

@@ -33,6 +33,7 @@ private:
   [[nodiscard]] std::optional<entry_block> advance_with_report();
   [[nodiscard]] instant deadline_with_report() const;
   [[nodiscard]] instant next_entry_at() const;
+  [[nodiscard]] instant awake_time() const { return peer_.now - peer_.state.paused; }
   void follow_leadership();
   void hand_out_effects();
   [[nodiscard]] bool may_propose() const { return term_ != term_number{} && proposed_ <= peer_.state.applied; }

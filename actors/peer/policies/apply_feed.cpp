@@ -18,7 +18,11 @@ void apply_feed::feed() {
   // Only whole portions count as applied. To keep the backlog's age true, each spans half of that age at most.
   // A fixed span would let a service with a busy mailbox fall ever further behind.
   const auto least_span = state.options.times.election_timeout_min;
-  const auto has_room = [&] { return peer_.machine ? backlog_bytes_ < most_bytes : backlog_.empty(); };
+  // One portion always passes, so that hung appliers of a host hold up no other.
+  const auto has_room = [&] {
+    return backlog_.empty()
+        || (peer_.machine && backlog_bytes_ < most_bytes && peer_.unapplied.may_hold(backlog_bytes_ + bytes_at_once));
+  };
   while (fed_ < state.commit && has_room() && !own_read_) {
     auto end = std::min(state.commit, fed_.next() + most_bytes / operation_cost_bytes);
     if (!peer_.machine) {

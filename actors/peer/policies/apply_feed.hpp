@@ -28,6 +28,7 @@ public:
 
   [[nodiscard]] log_index fed_index() const { return fed_; }
   [[nodiscard]] log_index applied_index() const { return applied_; }
+  [[nodiscard]] std::size_t backlog_bytes() const { return backlog_bytes_; }
   [[nodiscard]] bool is_loading_snapshot() const { return applied_ < installed_; }
   /// Returns the highest index that a service can have received. It gets one portion at a time, and the applier
   /// reports each before it delivers the next. So that report is here before an offer about the next portion is.

@@ -37,9 +37,8 @@ void client_silences::handle(const signs_of_life& signs, instant now) {
     }
 }
 
-void client_silences::note_step(instant now) {
-  if (const auto before = std::exchange(stepped_at_, now);
-      (!before || now - *before > options_.times.election_timeout_min) && !TROUPE_MUTANT(silence_outlasts_leader))
+void client_silences::restart(instant now) {
+  if (!TROUPE_MUTANT(silence_outlasts_leader))
     since_ = now;
 }
 

@@ -13,15 +13,15 @@
 namespace troupe {
 
 /// As in `silence_watch`, only silence that this leader has witnessed counts. No call looks at all sessions.
+/// Each `now` is a `raft_state::awake_time`.
 class client_silences {
 public:
   explicit client_silences(const peer_options& options) : options_{options} {}
 
   void handle(const monitor_table::session_changes& changes, instant now);
   void handle(const signs_of_life& signs, instant now);
-  /// Call it at each step of a leader. After a pause, or after `restart`, silence counts anew.
-  void note_step(instant now);
-  void restart() { stepped_at_.reset(); }
+  /// This peer has begun to lead, so silence counts anew.
+  void restart(instant now);
 
   /// Returns a notice for some of the overdue sessions. It repeats one later, if the monitors are still there.
   [[nodiscard]] std::vector<down_notice> take_overdue(instant now);
@@ -40,7 +40,6 @@ private:
   std::map<std::uint64_t, watched> all_;
   std::set<std::pair<instant, std::uint64_t>> by_due_;
   instant since_{};
-  std::optional<instant> stepped_at_;
 };
 
 } // namespace troupe

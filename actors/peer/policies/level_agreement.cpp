@@ -28,10 +28,11 @@ level_outcome prevented_by(peer_id id, const std::string& cause) {
 } // namespace
 
 level_agreement::level_agreement(peer_id self, const level_options& options)
-    : self_{self}, state_{options.initial, options.own}, wanted_{options.wanted}, founding_{options.is_founder
-                                                                                                ? options.own.supported
-                                                                                                : 1},
-      unasked_{options.unasked}, promised_at_start_{options.own.promised}, promising_{options.own.promised} {}
+    : self_{self}, state_{options.initial, options.own}, wanted_{options.wanted},
+      founding_{options.is_founder ? options.own.supported : 1}, unasked_{options.unasked},
+      promised_at_start_{options.own.promised}, promising_{options.own.promised}, hold_{options.awaits_hold
+                                                                                            ? version_hold{nobody, 1}
+                                                                                            : version_hold{}} {}
 
 // Reports come over two links, so an older one may arrive last.
 void level_agreement::handle(const level_report& report, const context&) {
@@ -117,7 +118,12 @@ versioned_level level_agreement::next_promise(const membership& members) const {
   for (const auto& each : requests_)
     if (!each.only_waits)
       wanted = higher_of(wanted, each.level);
+  wanted = lower_of(wanted, with_version(level_in(wanted), hold_.most));
   return higher_of(to_copy_, lower_of(wanted, lowest(members, supported_now_in)));
+}
+
+bool level_agreement::is_held(versioned_level level) const {
+  return version_in(level) > std::max(hold_.most, version_in(higher_of(promising_, to_copy_)));
 }
 
 std::optional<level_outcome> level_agreement::outcome_of(const level_event::request& request, const context& peer,
@@ -142,6 +148,10 @@ std::optional<level_outcome> level_agreement::outcome_of(const level_event::requ
     if (const auto report = member.is_invited() ? std::nullopt : report_of(id, member);
         report && report->is_connected && !covers(report->levels.supported, request.level))
       return too_low(id, report->levels.supported);
+  if (hold_.by != nobody && is_held(request.level))
+    return prevented_by(hold_.by,
+                        "holds all groups at program version " + std::to_string(hold_.most)
+                            + "; raise its max_program_version, or remove it");
   const auto pursued = higher_of(higher_of(wanted_, founding_), higher_of(promising_, to_copy_));
   if (request.only_waits && peer.is_up_to_date && !covers(pursued, request.level))
     return prevented_by(self_,
@@ -154,6 +164,8 @@ std::optional<level_outcome> level_agreement::outcome_of(const level_event::requ
 level_outcome level_agreement::why_late(versioned_level level, const context& peer) const {
   if (peer.raft == context::phase::waiting)
     return {false, nobody, "the cluster is not founded yet"};
+  if (is_held(level))
+    return {false, nobody, "the catalog has not learned each host's max_program_version yet; it needs a majority"};
   auto slow = nobody;
   for (const auto& [id, member] : peer.members.members) {
     const auto report = report_of(id, member);

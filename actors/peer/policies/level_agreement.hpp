@@ -62,7 +62,7 @@ public:
 
   level_agreement(peer_id self, const level_options& options);
 
-  /// `event` is a `level_report`, a `level_promised` or a `level_event`.
+  /// `event` is a `level_report`, a `level_promised`, a `version_hold` or a `level_event`.
   template <class Event>
   [[nodiscard]] output step(const Event& event, const context& peer, instant now) {
     const auto before = state_;
@@ -82,6 +82,7 @@ private:
   void handle(level_event::tick, const context&) {}
   void handle(const level_report& report, const context&);
   void handle(level_promised durable, const context&);
+  void handle(version_hold hold, const context&) { hold_ = hold; }
   void handle(level_event::applied event, const context&);
   void handle(level_event::appended event, const context& peer) { appended_ = {peer.leading_term, event.level}; }
   void handle(const level_event::request& request, const context&) { requests_.push_back(request); }
@@ -92,6 +93,7 @@ private:
   [[nodiscard]] versioned_level next_promise(const membership& members) const;
   [[nodiscard]] std::optional<level_outcome> outcome_of(const level_event::request& request, const context& peer,
                                                         instant now) const;
+  [[nodiscard]] bool is_held(versioned_level level) const;
   [[nodiscard]] level_outcome why_late(versioned_level level, const context& peer) const;
 
   peer_id self_;
@@ -102,6 +104,7 @@ private:
   versioned_level promised_at_start_;
   versioned_level promising_;   ///< The highest promise that is durable or on its way to the disk.
   versioned_level to_copy_ = 1; ///< The highest supported level that is applied, or that another node has promised.
+  version_hold hold_;
   std::pair<term_number, versioned_level> appended_;
   std::map<peer_id, level_report> reports_;
   std::vector<level_event::request> requests_;

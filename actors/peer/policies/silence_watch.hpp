@@ -18,8 +18,7 @@ public:
                                               const peer_context& peer);
 
 private:
-  std::map<peer_id, instant> contacts_;
-  instant stepped_at_{};
+  std::map<peer_id, instant> contacts_; ///< In awake time.
 };
 
 } // namespace troupe

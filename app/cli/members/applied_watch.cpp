@@ -44,8 +44,10 @@ std::vector<std::uint64_t> data_groups_of(const nlohmann::json& status, std::uin
 std::string missing_of_groups(const nlohmann::json& hosted, std::uint64_t newest) {
   for (const auto& [field, words] : {std::pair{"stopped", "replicas that do not run there: "},
                                      {"without_leader", "groups that know no leader there: "},
-                                     {"degraded", "groups that wait for a new disk or member: "}})
-    if (const auto& some = hosted.at(field); some.at("count") != 0 && some.at("oldest_id") <= newest)
+                                     {"lagging", "groups that have not caught up there: "},
+                                     {"degraded", "groups that wait for a host, a new disk or a new member: "}})
+    if (const auto some = hosted.value(field, nlohmann::json::object()); // A host of 0.9 counts no lagging groups.
+        some.value("count", 0) != 0 && some.at("oldest_id") <= newest)
       return words + some.at("count").dump();
   return {};
 }

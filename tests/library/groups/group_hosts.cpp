@@ -1,9 +1,11 @@
 // One `group_host`, which prints one line for each line that it reads. Usage: group_hosts ID DIR ADDRESS...
 // Its kinds are `sum` (a replicated actor), `log` (a durable peer) and `plain` (a node).
-// The environment has SUM (1, 2 or changed), TICKET, HTTP, CERTIFICATES and FAST.
+// The environment has SUM (1, 2 or changed), TICKET, HTTP, CERTIFICATES, HOLD and FAST.
 #include "troupe/group_host.hpp"
 #include "troupe/http.hpp"
 #include "troupe/replicated.hpp"
+
+#include <malloc.h>
 
 #include <atomic>
 #include <cstdlib>
@@ -52,8 +54,11 @@ struct changed_sum {
 
 struct counting_machine : state_machine {
   std::size_t apply(std::span<const command> commands, answer_list& answers) override {
-    for (std::size_t i = 0; i < commands.size(); ++i)
+    for (const auto& each : commands) {
+      if (each.content == "hang")
+        std::this_thread::sleep_for(24h);
       answers.add(std::to_string(++count));
+    }
     return commands.size();
   }
   void query(std::string_view /*content*/, answer_list& answers) override { answers.add(std::to_string(count)); }
@@ -147,7 +152,9 @@ private:
       made.its_node = std::make_shared<node>(host_, arrived.id, std::make_shared<counting_machine>());
     else if (arrived.kind == "sum")
       sum_ == "2" ? make_sum<sum_2>(made) : sum_ == "changed" ? make_sum<changed_sum>(made) : make_sum<sum_1>(made);
-    groups_.insert_or_assign(arrived.name, std::move(made));
+    if (auto former = groups_.extract(arrived.name)) // It hangs, so its `group_left` is still to come.
+      groups_.emplace("former " + std::to_string(former.mapped().arrived.id.value()), std::move(former.mapped()));
+    groups_.emplace(arrived.name, std::move(made));
     return "made";
   } catch (const std::runtime_error& failure) {
     return failure.what();
@@ -191,10 +198,15 @@ private:
       return std::to_string(count_commands(std::stoi(words[1]), std::stoi(words[2])));
     if (verb == "stop-among-calls")
       return stop_among_calls();
+    if (verb == "cycle")
+      return cycle(words[1], std::stoi(words[2]));
+    if (verb == "heap")
+      return std::to_string(::mallinfo2().uordblks);
     if (verb == "stop")
       host_.stop();
     const auto counts = host_.state().groups.value();
-    return std::format("{} {} {} {}", counts.replicas, counts.running, counts.led, counts.leaderless.count);
+    return std::format("{} {} {} {} {} {}", counts.replicas, counts.running, counts.led, counts.leaderless.count,
+                       counts.hanging.count, counts.leader_changes);
   }
 
   std::string at_group(group& one, const std::string& verb, const word_list& words) {
@@ -208,6 +220,8 @@ private:
       const auto result = one.its_node->submit("x").get();
       return result.refused ? std::string{in_words(*result.refused)} : result.answer;
     }
+    if (verb == "hang")
+      return one.its_node->submit("hang", {}), "submitted";
     if (verb == "change") {
       const auto change = change_of(words[3], words.at(4));
       return words_of(one.raft ? one.raft->change_members(change) : one.its_node->change_members(change));
@@ -259,6 +273,22 @@ private:
     for (auto& each : results)
       all += each.get() + "; ";
     return all;
+  }
+
+  /// Creates a group on this host alone, runs a command there, and removes it, so many times.
+  std::string cycle(const std::string& kind, int count) {
+    for (int i = 0; i < count; ++i) {
+      const auto id = host_.create(spec_of(kind, "job", "1")).id;
+      self_->receive([&](const group_arrived& m) { make_group(m); });
+      auto& job = groups_.at("job");
+      if (job.raft)
+        static_cast<void>(job.raft->wait_for_leader(1min));
+      at_group(job, kind == "sum" ? "add" : kind == "log" ? "start" : "submit", {"", "", "", "1"});
+      if (const auto removed = host_.remove(id); !removed.is_done())
+        return words_of(removed);
+      self_->receive([&](const group_left&) { groups_.erase("job"); });
+    }
+    return "done";
   }
 
   /// Several threads create the groups from `first` to before `last`. Returns the first result that is not done.
@@ -320,6 +350,8 @@ int main(int argc, char** argv) try {
     config.tls = tls_mode::require;
     config.certificates = {own + ".crt", own + ".key", folder + "/ca.crt"};
   }
+  if (!variable("HOLD").empty())
+    config.max_program_version = 1;
   if (!variable("FAST").empty()) {
     config.segment_bytes = std::size_t{1} << 20;
     config.options.times = {};

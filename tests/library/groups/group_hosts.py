@@ -26,7 +26,8 @@ class Host(Process):
         return last[-1]
 
     def counts(self):
-        return dict(zip(("replicas", "running", "led", "leaderless"), map(int, self("state").split())))
+        names = "replicas", "running", "led", "leaderless", "hanging", "leader_changes"
+        return dict(zip(names, map(int, self("state").split())))
 
     def runs(self, count):
         counts = self.counts()

@@ -5,6 +5,7 @@ usage: groups_test.py BIN [--bench COUNT... | TEST...]
 import os
 import pathlib
 import shutil
+import signal
 import statistics
 import subprocess
 import sys
@@ -194,6 +195,64 @@ class Hosts(Cluster):
         self.assertIn('all: failed: the kind "sum" needs program version 2', three.until("events", "failed"))
         self.assertEqual(three("at other submit"), "1")
         self.assertEqual((one("at all add 1"), one("at pair add 1")), ("2", "3"))
+
+    def test_one_host_holds_back_groups_that_it_is_no_member_of(self):
+        one, two, three = self.start(1, 2, 3)
+        self.create(one, "sum", "pair", "12")
+        self.assertEqual(one("at pair add 2"), "2")
+        three, = self.start(3, HOLD="1")
+        self.create(three, "plain", "other", "3")  # The catalog has the setting now.
+        three.kill()
+        one, two = self.start(1, 2, SUM="2")
+        self.create(one, "sum", "alone", "1")
+        for name in ("pair", "alone") * 10:
+            one.until(f"at {name} get", r"\d")
+            self.create(two, "plain", "other", "3")
+            self.assertIn("version 1", one(f"at {name} state"))
+        self.start(3)
+        one.until("at pair state", "version 2")
+        one.until("at alone state", "version 2")
+
+    def test_a_hung_group_is_removed_and_its_name_serves_again(self):
+        one, two, three = self.start(1, 2, 3)
+        number = self.create(one, "plain", "a", "1")
+        self.assertEqual((one("at a submit"), one("at a hang")), ("1", "submitted"))
+        wait_for(lambda: one.counts()["hanging"] == 1, "a replica that hangs")
+        one.until(f"remove {number}", "done")
+        self.create(one, "plain", "b")
+        self.assertEqual(one.until("at b submit", r"\d"), "1")
+        self.create(two, "plain", "a", "123")
+        self.assertEqual(two.until("at a submit", r"\d"), "1")
+        self.assertEqual((one.counts()["hanging"], one("events")), (1, ""))
+
+    def test_groups_that_come_and_go_leave_no_memory_behind(self):
+        del self.addresses[1:]
+        one, = self.start(1)
+        count = 20_000 if os.environ.get("FULL_TESTS") else 200
+        for kind in "sum", "log", "plain":
+            self.assertEqual(one(f"cycle {kind} 20"), "done")
+            before = int(one("heap"))
+            for _ in range(count // 200):
+                self.assertEqual(one(f"cycle {kind} 200"), "done")
+            wait_for(lambda: int(one("heap")) < before + 1_500_000, f"level memory after groups of the kind {kind}")
+
+    def test_a_pause_of_all_hosts_deposes_no_leader(self):
+        del self.variables["FAST"]
+        hosts = self.start(1, 2, 3)
+        hosts[0].until("create-many plain 0 30", "done")
+        self.await_all(30)
+        before = [each.counts()["leader_changes"] for each in hosts]
+        for each in hosts:
+            each.child.send_signal(signal.SIGSTOP)
+        time.sleep(6)
+        for each in hosts:
+            each.child.send_signal(signal.SIGCONT)
+        self.assertEqual({hosts[0](f"at g{i} submit") for i in range(30)}, {"1"})
+        self.assertEqual([each.counts()["leader_changes"] for each in hosts], before)
+        for each in hosts:
+            each.wait_for_line("event=paused")
+            self.assertLess(each.output().count("event=paused"), 3)  # A busy machine may add a pause of its own.
+            self.assertNotIn("event=link_down", each.output())
 
     def test_a_thousand_groups_elect_after_a_start_and_after_a_death(self):
         del self.variables["FAST"]

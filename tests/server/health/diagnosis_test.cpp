@@ -292,7 +292,8 @@ TEST_CASE("A wait covers each data group") {
 }
 
 TEST_CASE("A wait at a group_host covers its groups, except those that are created meanwhile") {
-  for (const auto problem : {&group_counts::stopped, &group_counts::leaderless, &group_counts::degraded}) {
+  for (const auto problem :
+       {&group_counts::stopped, &group_counts::leaderless, &group_counts::degraded, &group_counts::lagging}) {
     virtual_cluster three;
     const auto began = three.now;
     applied_watch watch;

@@ -11,6 +11,7 @@
 #include "messages/numbers.hpp"
 #include "messages/text.hpp"
 #include "persistence/replica_directory.hpp"
+#include "stage/cluster/service_player.hpp"
 #include "stage/engine/log_listener.hpp"
 #include "stage/network/links.hpp"
 #include "stage/scripted/links.hpp"
@@ -43,14 +44,15 @@ public:
     return commands.size();
   }
   void query(std::string_view /*content*/, answer_list& answers) override { answers.add({}); }
-  std::unique_ptr<state_view> save() override {
+  std::unique_ptr<state_view> save() override { return view_of(encode()); }
+  void load(chunk_source& chunks) override { decode(read_all(chunks)); }
+  [[nodiscard]] std::string encode() const {
     std::string bytes;
     for (const auto each : numbers)
       put_numbers(bytes, each);
-    return view_of(bytes);
+    return bytes;
   }
-  void load(chunk_source& chunks) override {
-    const auto bytes = read_all(chunks);
+  void decode(std::string_view bytes) {
     numbers.clear();
     for (number_reader in{bytes}; !in.complete();)
       numbers.push_back(in.next());
@@ -77,12 +79,16 @@ public:
     std::size_t new_disks = 0;
     std::size_t kept_hosts = 0; ///< Replacements that were refused for a group's majority.
     std::size_t older_programs = 0;
+    std::size_t of_services = 0; ///< Commands that a service's group has answered.
+    std::size_t damaged = 0;     ///< Starts that have declared a loss, or were refused, after a bit has flipped.
   };
 
   explicit group_story(std::uint64_t seed, std::size_t names = 6)
       : scripted_group{seed, 4}, names_{names}, hosts_(ids_.size()) {
     options_.snapshots = {.log_entries = 5 + chance_.below(40), .trailing_entries = 2};
     options_.client_deadline = std::chrono::seconds{2};
+    if (seed % 2 == 0) // The groups then often wait for room in their host's budgets.
+      options_.limits.in_flight_bytes = options_.limits.request_bytes = options_.limits.snapshot_piece_bytes = 256;
     for (const auto id : ids_)
       add_host(id);
     watch_frames();
@@ -118,10 +124,7 @@ public:
 
   /// All groups need an election at once: after a start, and after a host's death. Returns the most at one host.
   std::size_t play_elections() {
-    const auto began = [&](std::size_t group) { return peer_id{1 + group % 4}; };
-    for (std::size_t name = 0; name < names_; ++name)
-      create(began(name), name, {peer_id{1}, peer_id{2}, peer_id{3}});
-    await_leaders(std::chrono::seconds{10});
+    create_all();
     for (const auto id : ids_)
       crash(id, true);
     for (const auto id : ids_)
@@ -145,6 +148,51 @@ public:
     return most;
   }
 
+  /// Makes all groups on the hosts 1 to 3.
+  void create_all() {
+    for (std::size_t name = 0; name < names_; ++name)
+      create(peer_id{1 + name % 4}, name, {peer_id{1}, peer_id{2}, peer_id{3}});
+    await_leaders(std::chrono::seconds{10});
+    sleep(std::chrono::seconds{2});
+  }
+
+  group_counts counts_at(peer_id id) { return await<peer_state>(node_of(id).handle(), ask_state{}).groups.value(); }
+
+  /// No host runs for so long, unless it is `except`.
+  void pause_hosts(duration span, peer_id except = nobody) {
+    for (const auto id : ids_)
+      if (id != except)
+        runtime_.hold_all_of(id);
+    sleep(span);
+    for (const auto id : ids_)
+      runtime_.release_all_of(id);
+  }
+
+  void hand_over(peer_id id) {
+    const auto result = await<change_outcome>(node_of(id).handle(), groups::hand_over_all{}).result;
+    expect(result.what == change_result::kind::done, "host " + text(id) + " has not handed over: " + result.why);
+  }
+
+  /// Kills a host, and starts it again.
+  void restart(
+      peer_id id, const std::function<void()>& meanwhile = [] {}) {
+    kill(id);
+    sleep(std::chrono::seconds{1});
+    meanwhile();
+    start(id);
+    await_leaders(std::chrono::seconds{10});
+  }
+
+  void submit_to_all(peer_id id) {
+    for (const auto& [group, each] : at(id).made)
+      submit(id, group);
+  }
+
+  /// Each command takes so long from now on, in every group.
+  void set_command_cost(duration cost) { command_cost_ = cost; }
+
+  std::vector<std::string> pauses_logged;
+
 private:
   struct replica {
     peer_actor peer;
@@ -154,6 +202,7 @@ private:
   struct host {
     directory_disk* disk = nullptr;
     std::shared_ptr<host_list> list;
+    std::shared_ptr<host_state> shared;
     program_version version = 1; ///< Of its program.
     std::uint64_t life = 0;
     caf::actor keeper;
@@ -167,6 +216,7 @@ private:
     std::set<std::uint64_t> answered = {};
     std::set<peer_id> members = {};  ///< All that the catalog has ever named.
     std::set<peer_id> removals = {}; ///< Members whose removal somebody has asked for.
+    bool has_service = false;
   };
 
   void expect(bool holds, const std::string& otherwise) {
@@ -213,8 +263,10 @@ private:
   }
 
   stage_host_parts::actors spawn_host(peer_id id, peer_parts root, const membership& known, level_parts levels) {
-    groups::host_node made{runtime_.system(),
-                           {id, levels.session, root.options, root.where, root.on_fatal, std::move(at(id).list)}};
+    at(id).shared = std::make_shared<host_state>(options_.limits, gather_limits{});
+    groups::host_node made{
+        runtime_.system(),
+        {id, levels.session, root.options, root.where, root.on_fatal, std::move(at(id).list), at(id).shared}};
     root.service = nullptr;
     made.prepare(root, levels);
     root.machine = std::make_shared<observed_machine>(
@@ -306,23 +358,48 @@ private:
     }
   }
 
+  /// The service of a group keeps its numbers in `machine`, and offers a snapshot now and then.
+  caf::actor spawn_service(peer_id id, group_id group, const std::shared_ptr<numbers_machine>& machine) {
+    const auto on_command = [=, this](const applied_command& m) {
+      answer_list unused;
+      const command one{m.index, m.term, 0, m.command.view()};
+      machine->is_broken = false;
+      static_cast<void>(machine->apply({&one, 1}, unused));
+      if (const auto own = at(id).made.find(group);
+          machine->numbers.size() % 7 == 0 && own != at(id).made.end() && own->second.machine == machine)
+        caf::anon_send(own->second.peer, take_snapshot{m.index, shared_bytes{machine->encode()}});
+    };
+    const auto on_snapshot = [machine](const installed_snapshot& m) { machine->decode(m.state.view()); };
+    caf::actor service;
+    runtime_.spawn_for(id, [&] {
+      service = caf::actor_cast<caf::actor>(spawn_service_player(runtime_.system(), {on_command, on_snapshot, {}, {}}));
+    });
+    return service;
+  }
+
   void open(peer_id id, group_id group) {
     auto& checker = *groups_.at(group).checker;
-    const auto machine = std::make_shared<numbers_machine>(
-        at(id).version, [&checker, id](const command& m) { checker.delivers(id, m.index, m.term, m.content); });
+    const auto machine = std::make_shared<numbers_machine>(at(id).version, [this, &checker, id](const command& m) {
+      checker.delivers(id, m.index, m.term, m.content);
+      runtime_.spend(command_cost_);
+    });
+    const bool has_service = groups_.at(group).has_service;
     const auto supported = with_version(groups::first_host_level, at(id).version);
     const auto promised = groups::promise_for(kind, host_list::read(at(id).disk->files(), "data").promises);
     checker.service_begins(id);
+    const auto program = has_service
+        ? groups::open_group{group, options_, nullptr, 1, spawn_service(id, group, machine)}
+        : groups::open_group{group, options_, machine, supported};
     ask<groups::group_opened>(
-        at(id).keeper, groups::open_group{group, options_, machine, supported},
-        [=, this, life = at(id).life](const groups::group_opened& opened) {
+        at(id).keeper, program, [=, this, life = at(id).life](const groups::group_opened& opened) {
           if (!opened.peer || !node_of(id).alive() || at(id).life != life)
             return;
-          expect(covers(supported, promised), name_of(group, id) + " runs an older version than its host has promised");
+          expect(has_service || covers(supported, promised),
+                 name_of(group, id) + " runs an older version than its host has promised");
+          const port_program own{.options = options_, .budget = opened.unanswered};
           runtime_.spawn_for(id, [&] {
-            at(id).made[group] = {
-                opened.peer,
-                spawn_port(runtime_.system(), placement::scheduled, opened.peer, {}, {.options = options_}), machine};
+            at(id).made[group] = {opened.peer,
+                                  spawn_port(runtime_.system(), placement::scheduled, opened.peer, {}, own), machine};
           });
         });
   }
@@ -350,6 +427,7 @@ private:
     } else if (entry != nullptr) {
       expect(!groups_.contains(answer.group), "two groups have the id " + text(answer.group));
       add_group(answer.group, entry->members);
+      groups_.at(answer.group).has_service = entry->kind != kind;
     }
     if (entry != nullptr)
       groups_.at(answer.group).members.insert_range(entry->members.members | std::views::keys);
@@ -405,7 +483,7 @@ private:
       return std::ranges::all_of(ids_, [&](peer_id id) {
         if (!node_of(id).alive())
           return true;
-        const auto counts = await<peer_state>(node_of(id).handle(), ask_state{}).groups.value();
+        const auto counts = counts_at(id);
         return counts.leaderless.count == 0 && counts.running == (id.value() <= 3 ? names_ : 0);
       });
     };
@@ -419,6 +497,11 @@ private:
       if (std::exchange(at(id).version, 2) != 2)
         kill(id);
     heal();
+    flip_bit(any_host());
+    for (const auto from : ids_) // Real hosts dial each other unasked.
+      for (const auto to : ids_)
+        if (from != to)
+          sights_.carried(from, to);
     sleep(std::chrono::seconds{9});
     for (const auto& [group, entry] : catalog_.groups())
       check_group(group, entry.members);
@@ -428,9 +511,15 @@ private:
         if (entry.members.has(id, at(id).disk->disk()))
           expected.insert(group);
       expect(at(id).listed == expected, "the list of host " + text(id) + " differs from the catalog");
-      const auto counts = await<peer_state>(node_of(id).handle(), ask_state{}).groups.value();
-      expect(counts.running == expected.size() && counts.stopped.count + counts.degraded.count == 0,
-             "host " + text(id) + " counts groups as stopped or degraded that are whole");
+      const auto counts = counts_at(id);
+      expect(counts.running == expected.size()
+                 && counts.stopped.count + counts.degraded.count + counts.lagging.count + counts.hanging.count == 0,
+             "host " + text(id) + " counts groups as troubled that are whole");
+      auto& shared = *at(id).shared;
+      for (const auto other : ids_)
+        for (const auto& each :
+             {shared.unanswered, shared.uncommitted, shared.unwritten, shared.unapplied, shared.in_flight_to(other)})
+          expect(each->used_bytes() == 0, "the idle host " + text(id) + " still counts bytes in a budget");
       auto& files = at(id).disk->files();
       const auto snapshots = files.exists("data/log/snapshots") ? files.list("data/log/snapshots").size() : 0;
       expect(snapshots <= 3 * (expected.size() + 1), "host " + text(id) + " keeps the snapshots of former groups");
@@ -477,7 +566,8 @@ private:
       expect(applied.size() == own.machine->numbers.size(), name_of(group, id) + " has run a command twice");
       expect(std::ranges::includes(applied, answered), name_of(group, id) + " lacks a command that was answered");
       const auto state = await<peer_state>(own.peer, ask_state{});
-      expect(state.version == 2, name_of(group, id) + " has not switched to the version that all hosts run");
+      expect(state.version == 2 || groups_.at(group).has_service,
+             name_of(group, id) + " has not switched to the version that all hosts run");
       expect(state.members_version == members.version, "the catalog lacks the members of " + name_of(group, id));
     }
   }
@@ -491,7 +581,10 @@ private:
     const auto note = [this, id, group, number = commands_](const outcome& how) {
       if (how.refused)
         return;
-      expect(how.answer == text(number), name_of(group, id) + " has replied with another command's answer");
+      const bool has_service = groups_.at(group).has_service;
+      expect(has_service || how.answer == text(number),
+             name_of(group, id) + " has replied with another command's answer");
+      tally_.of_services += has_service ? 1 : 0;
       groups_.at(group).answered.insert(number);
       ++tally_.answered;
     };
@@ -512,7 +605,9 @@ private:
   }
 
   void create(peer_id id, std::size_t name, std::vector<peer_id> members) {
-    ask<group_result>(at(id).keeper, groups::ask_catalog{group_spec{kind, text(name), std::move(members)}});
+    ask<group_result>(
+        at(id).keeper,
+        groups::ask_catalog{group_spec{name % 6 == 5 ? "service" : kind, text(name), std::move(members)}});
   }
 
   void change(peer_id id, group_id group, member_change::kind what, peer_id member) {
@@ -555,7 +650,9 @@ private:
 
   void cause_fault() {
     const auto id = any_host();
-    switch (chance_.below(12)) {
+    switch (chance_.below(14)) {
+    case 12: return set_command_cost(std::chrono::milliseconds{chance_.chance(50) ? 0 : chance_.below(80)});
+    case 13: return pause_hosts(std::chrono::milliseconds{chance_.below(4000)}, chance_.chance(70) ? nobody : id);
     case 0: return crash(id, true);
     case 1: return kill(id);
     case 2:
@@ -583,7 +680,25 @@ private:
     }
   }
 
+  /// A group of one or two voters could not be repaired, so those go first.
+  void flip_bit(peer_id id) {
+    for (const auto& [group, entry] : std::map{catalog_.groups()})
+      if (entry.members.find(id) != nullptr && entry.members.ids().incoming.size() < 3)
+        expect(await<group_result>(at(id).keeper, groups::ask_catalog{group}).is_done(), "a group is not removed");
+    crash(id, true);
+    static_cast<void>(at(id).disk->rot(chance_, /*in_segment=*/true));
+    try {
+      start(id);
+      tally_.damaged += node_of(id).disk().vote().lost != 0 ? 1 : 0;
+    } catch (const storage_error&) {
+      ++tally_.damaged;
+      replace_disk(id);
+    }
+    heal();
+  }
+
   void heal() {
+    command_cost_ = {};
     partition({});
     network_.set_quality({});
     for (const auto id : ids_) {
@@ -645,6 +760,8 @@ private:
 
   const logger_guard guard_;
   log_listener log_{[this](std::string_view line) {
+    if (line.contains("event=paused"))
+      pauses_logged.emplace_back(line);
     if (std::getenv("TROUPE_LOG") != nullptr)
       std::cerr << runtime_.milliseconds() << " host " << runtime_.player().value() << ' ' << line << '\n';
   }};
@@ -661,6 +778,7 @@ private:
   groups::catalog catalog_; ///< The newest that any host has applied.
   std::map<group_id, watched_group> groups_;
   std::map<caf::actor_id, membership> members_at_peers_;
+  duration command_cost_{};
   std::uint64_t commands_ = 0;
   std::uint64_t tickets_ = 0;
   tally tally_;

@@ -65,14 +65,14 @@ public:
 
   void wait(duration span) {
     now_ += span;
-    hears(raft_event::tick{now_});
+    hears(raft_event::tick{});
   }
 
   /// Nothing of it runs for so long; then its timer is the first that does.
   void is_paused(duration span) {
-    const auto due = core_->next_deadline();
     now_ += span;
-    hears(raft_event::tick{due});
+    hears(raft_event::paused{span});
+    hears(raft_event::tick{});
   }
 
   /// Waits until its election timer has fired.

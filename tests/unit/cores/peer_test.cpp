@@ -462,7 +462,7 @@ SCENARIO("law 5: a disk that is given one large entry has time in proportion") {
   }
 }
 
-SCENARIO("a leader that was paused says so, and blames neither its disk nor the others") {
+SCENARIO("a leader blames a disk that hangs while its process runs") {
   lone_peer peer;
   peer.becomes_leader();
   peer.disk_catches_up();
@@ -473,18 +473,6 @@ SCENARIO("a leader that was paused says so, and blames neither its disk nor the 
       all += each.what + '\n';
     return all;
   };
-  GIVEN("a write that its disk had no time to answer") {
-    (void)peer.proposes("just before");
-    peer.is_paused(3s);
-    CHECK_FALSE(peer.core().is_leader());
-    CHECK(said().find("event=paused ms=2") != std::string::npos);
-    CHECK(said().find("event=step_down reason=paused") != std::string::npos);
-  }
-  GIVEN("an idle disk, and others that were not heard meanwhile") {
-    peer.is_paused(3s);
-    CHECK_FALSE(peer.core().is_leader());
-    CHECK(said().find("event=step_down reason=paused") != std::string::npos);
-  }
   GIVEN("a disk that hangs while the peer is awake") {
     (void)peer.proposes("never durable");
     for (int i = 0; i < 5; ++i) {

@@ -38,7 +38,7 @@ inline constexpr std::string_view local_message_names =
     "groups::catalog_update groups::change_group groups::check_leaving groups::group_opened groups::hand_over_all "
     "groups::host_attached groups::list_report groups::members_learned groups::open_group groups::replica_failed "
     "groups::replica_started groups::watch_groups raft_event::campaign_turn "
-    "node_attached node_refused handle_event::actor_exited "
+    "budget_turn version_hold node_attached node_refused handle_event::actor_exited "
     "port_submission slice_due signs_of_life handle_request handle_due handle_event::released "
     "forget_replica log_failed open_replica replica_opened "
     "ask_client_counts client_counts client_message client_messages "
