@@ -188,9 +188,6 @@ public:
       submit(id, group);
   }
 
-  /// Each command takes so long from now on, in every group.
-  void set_command_cost(duration cost) { command_cost_ = cost; }
-
   std::vector<std::string> pauses_logged;
 
 private:
@@ -651,7 +648,7 @@ private:
   void cause_fault() {
     const auto id = any_host();
     switch (chance_.below(14)) {
-    case 12: return set_command_cost(std::chrono::milliseconds{chance_.chance(50) ? 0 : chance_.below(80)});
+    case 12: return void(command_cost_ = std::chrono::milliseconds{chance_.chance(50) ? 0 : chance_.below(80)});
     case 13: return pause_hosts(std::chrono::milliseconds{chance_.below(4000)}, chance_.chance(70) ? nobody : id);
     case 0: return crash(id, true);
     case 1: return kill(id);
@@ -778,7 +775,7 @@ private:
   groups::catalog catalog_; ///< The newest that any host has applied.
   std::map<group_id, watched_group> groups_;
   std::map<caf::actor_id, membership> members_at_peers_;
-  duration command_cost_{};
+  duration command_cost_{}; ///< Of each command, in every group.
   std::uint64_t commands_ = 0;
   std::uint64_t tickets_ = 0;
   tally tally_;

@@ -77,10 +77,11 @@ TEST_CASE("Groups count as degraded while a host is dead, and as lagging until i
     CHECK(story.counts_at(peer_id{1}).degraded.count == 30);
     story.submit_to_all(peer_id{1});
     story.sleep(1s);
-    story.set_command_cost(3s);
+    story.node(2).valve().stalled = true;
   });
   CHECK(story.counts_at(peer_id{3}).lagging.count == 30);
-  story.sleep(5s);
+  story.node(2).valve().open();
+  story.sleep(2s);
   CHECK(story.counts_at(peer_id{3}).lagging.count + story.counts_at(peer_id{1}).degraded.count == 0);
 }
 
