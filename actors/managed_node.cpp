@@ -105,11 +105,11 @@ struct own_system {
 /// Members end in the reverse order: first the node, last what its actors use.
 struct node::inside {
   std::unique_ptr<file_system> files = real_file_system();
-  std::optional<own_system> own;
+  std::unique_ptr<own_system> own;
   caf::actor_system& system;
   bool has_agenda;
   std::shared_ptr<node_observer> observer; ///< May be null.
-  std::optional<running_node> running; ///< Empty on a host.
+  std::unique_ptr<running_node> running; ///< Null on a host.
   caf::actor keeper;                   ///< Null unless the node is on a host,
   group_id group;                      ///< as this group.
   peer_actor peer;
@@ -129,11 +129,11 @@ struct node::inside {
 
   inside(caf::actor_system* given, const node_config& config, const std::shared_ptr<state_machine>& machine,
          const typed_parts::typed_interface* typed, const sharding::setup* sharded) try
-      : system{given ? *given : own.emplace().system}, has_agenda{machine && machine->effects_and_timers() != nullptr},
+      : system{given ? *given : (own = std::make_unique<own_system>())->system}, has_agenda{machine && machine->effects_and_timers() != nullptr},
         observer{config.http ? config.http(config) : nullptr}, shard_count{shards_in_name(config.cluster)},
         started_with{config} {
     auto options = checked_options(config, {machine.get(), sharded ? sharded->factory.get() : nullptr, typed != nullptr});
-    running.emplace(system, *files, std::move(options), machine, end_handler_of(config), extension_for(config, sharded));
+    running = std::make_unique<running_node>(system, *files, std::move(options), machine, end_handler_of(config), extension_for(config, sharded));
     peer = running->peer();
     whole = running->whole();
     bound = to_string(running->bound());

@@ -59,10 +59,13 @@ std::uint32_t size_of(const shared_bytes& payload) {
   return static_cast<std::uint32_t>(payload.size());
 }
 
-encoded_message begin_message(message_type type, const envelope& about) {
-  encoded_message message{type, about.group, {}, {}};
+encoded_message begin_message(message_type type, const envelope& about, encoded_message message) {
+  message.type = type;
+  message.group = about.group;
+  message.head.clear();
+  message.tail.clear();
   message.head.reserve(192); // The heads of a lone command and of its reply then take one allocation each.
-  wire_writer{message.head}.put(about.from.value()).put(about.to.value()).put(about.term.value());
+  wire_writer{message.head}.put(about.from.value(), about.to.value(), about.term.value());
   return message;
 }
 
@@ -109,15 +112,14 @@ void put_lease(wire_writer& out, duration lease) {
 void put_times(wire_writer& out, const leader_times& times) {
   if (times == leader_times{})
     return;
-  put_time(out.put(times.confirmed), times.log_time);
-  put_time(out, times.clock_error);
+  out.put(times.confirmed, std::bit_cast<std::uint64_t>(times.log_time), std::bit_cast<std::uint64_t>(times.clock_error));
   put_lease(out, times.lease);
 }
 
 void put_times(wire_writer& out, const follower_times& times) {
   if (times == follower_times{})
     return;
-  put_time(out.put(times.stamp), times.wall);
+  out.put(times.stamp, std::bit_cast<std::uint64_t>(times.wall));
   put_lease(out, times.lease);
 }
 
@@ -337,16 +339,16 @@ decoded decode_forward_reply(const envelope& about, wire_reader in) {
 
 } // namespace
 
-encoded_message encode(const request_vote& m) {
-  auto message = begin_message(message_type::request_vote, m.about);
+encoded_message encode(const request_vote& m, encoded_message spent) {
+  auto message = begin_message(message_type::request_vote, m.about, std::move(spent));
   wire_writer out{message.head};
   out.put(m.round).flag(m.pre_vote).flag(m.transfer);
   put_position(out, m.last_log);
   return message;
 }
 
-encoded_message encode(const vote_reply& m) {
-  auto message = begin_message(message_type::vote_reply, m.about);
+encoded_message encode(const vote_reply& m, encoded_message spent) {
+  auto message = begin_message(message_type::vote_reply, m.about, std::move(spent));
   wire_writer out{message.head};
   out.put(m.round).flag(m.pre_vote).flag(m.granted);
   if (m.wall_time != 0)
@@ -354,39 +356,35 @@ encoded_message encode(const vote_reply& m) {
   return message;
 }
 
-encoded_message encode(const append_entries& m) {
-  auto message = begin_message(message_type::append_entries, m.about);
+encoded_message encode(const append_entries& m, encoded_message spent) {
+  auto message = begin_message(message_type::append_entries, m.about, std::move(spent));
   message.head.reserve(128 + m.batches.size() * batch_head_bytes);
   wire_writer out{message.head};
-  out.put(m.incarnation).put(m.number);
-  put_position(out, m.previous);
-  out.put(m.commit.value()).put(m.read_round).put(m.repair.lost).put(m.repair.until.value());
-  out.put(static_cast<std::uint32_t>(m.batches.size()));
+  out.put(m.incarnation, m.number, m.previous.term.value(), m.previous.index.value(), m.commit.value(), m.read_round,
+          m.repair.lost, m.repair.until.value(), static_cast<std::uint32_t>(m.batches.size()));
   message.tail.reserve(m.batches.size());
   for (const auto& batch : m.batches) {
-    out.put(batch.term().value()).put(batch.first().value()).put(batch.count());
-    out.put(std::bit_cast<std::uint64_t>(batch.leader_time())).put(batch.checksum()).put(size_of(batch.payload()));
+    out.put(batch.term().value(), batch.first().value(), batch.count(),
+            std::bit_cast<std::uint64_t>(batch.leader_time()), batch.checksum(), size_of(batch.payload()));
     message.tail.push_back(batch.payload());
   }
   put_times(out, m.times);
   return message;
 }
 
-encoded_message encode(const append_reply& m) {
-  auto message = begin_message(message_type::append_reply, m.about);
+encoded_message encode(const append_reply& m, encoded_message spent) {
+  auto message = begin_message(message_type::append_reply, m.about, std::move(spent));
   wire_writer out{message.head};
-  out.put(m.incarnation).put(m.number).put(m.read_round).flag(m.success);
-  out.put(m.match.value()).put(m.last.value());
-  put_position(out, m.conflict);
-  out.flag(m.is_full).put(m.lost);
+  out.put(m.incarnation, m.number, m.read_round, std::uint8_t{m.success}, m.match.value(), m.last.value(),
+          m.conflict.term.value(), m.conflict.index.value(), std::uint8_t{m.is_full}, m.lost);
   if (m.applied)
     out.put(m.applied->value());
   put_times(out, m.times);
   return message;
 }
 
-encoded_message encode(const install_snapshot& m) {
-  auto message = begin_message(message_type::install_snapshot, m.about);
+encoded_message encode(const install_snapshot& m, encoded_message spent) {
+  auto message = begin_message(message_type::install_snapshot, m.about, std::move(spent));
   wire_writer out{message.head};
   out.put(m.incarnation).put(m.number).put(m.read_round);
   put_position(out, m.at);
@@ -395,8 +393,8 @@ encoded_message encode(const install_snapshot& m) {
   return message;
 }
 
-encoded_message encode(const snapshot_reply& m) {
-  auto message = begin_message(message_type::snapshot_reply, m.about);
+encoded_message encode(const snapshot_reply& m, encoded_message spent) {
+  auto message = begin_message(message_type::snapshot_reply, m.about, std::move(spent));
   wire_writer out{message.head};
   out.put(m.incarnation).put(m.number).put(m.read_round);
   put_position(out, m.at);
@@ -404,12 +402,12 @@ encoded_message encode(const snapshot_reply& m) {
   return message;
 }
 
-encoded_message encode(const timeout_now& m) {
-  return begin_message(message_type::timeout_now, m.about);
+encoded_message encode(const timeout_now& m, encoded_message spent) {
+  return begin_message(message_type::timeout_now, m.about, std::move(spent));
 }
 
-encoded_message encode(const forward& m) {
-  auto message = begin_message(message_type::forward, m.about);
+encoded_message encode(const forward& m, encoded_message spent) {
+  auto message = begin_message(message_type::forward, m.about, std::move(spent));
   wire_writer out{message.head};
   out.put(m.number).put(static_cast<std::uint8_t>(m.what)).put(m.block.count);
   out.put(crc32c(m.block.payload.view())).put(size_of(m.block.payload));
@@ -417,8 +415,8 @@ encoded_message encode(const forward& m) {
   return message;
 }
 
-encoded_message encode(const forward_reply& m) {
-  auto message = begin_message(message_type::forward_reply, m.about);
+encoded_message encode(const forward_reply& m, encoded_message spent) {
+  auto message = begin_message(message_type::forward_reply, m.about, std::move(spent));
   message.head.reserve(64 + m.ends.size() * sizeof(std::uint32_t) + m.answers.size());
   wire_writer out{message.head};
   // What is refused is not answered, whatever else the message holds.

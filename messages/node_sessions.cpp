@@ -27,7 +27,7 @@ uuid take_session_disk(wire_reader& in) {
 void put_session_header(std::string& out, const session_header& header) {
   put_session_disk(out, header.id.disk);
   const std::uint32_t count = header.count | (header.is_resent ? resent_bit : 0);
-  wire_writer{out}.put(header.id.boot).put(header.id.start).put(header.first).put(count).put(header.ack);
+  wire_writer{out}.put(header.id.boot, header.id.start, header.first, count, header.ack);
 }
 
 } // namespace

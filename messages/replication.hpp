@@ -85,7 +85,7 @@ struct follower_heard {
 
 /// A replicator's timers. Each is judged when it fires.
 struct beat_due {};
-struct notice_due {};
+struct batch_due {};
 /// A replicator has waited for room in its host's budget, and has that room now.
 struct budget_turn {};
 /// A peer's timer. Only the newest epoch counts.

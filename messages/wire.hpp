@@ -3,7 +3,7 @@
 /// reader says at the end whether they were exactly what was asked for.
 #pragma once
 
-#include <algorithm>
+#include <array>
 #include <bit>
 #include <concepts>
 #include <cstddef>
@@ -14,18 +14,24 @@
 
 namespace troupe {
 
+/// Returns the bytes of these numbers, one behind the other.
+template <std::unsigned_integral... T>
+[[nodiscard]] std::array<char, (sizeof(T) + ...)> wire_bytes(T... values) {
+  std::array<char, (sizeof(T) + ...)> bytes;
+  auto* next = bytes.data();
+  ((values = std::endian::native == std::endian::big ? std::byteswap(values) : values), ...);
+  ((std::memcpy(next, &values, sizeof(T)), next += sizeof(T)), ...);
+  return bytes;
+}
+
 /// Appends numbers to a string.
 class wire_writer {
 public:
   explicit wire_writer(std::string& out) : out_{out} {}
 
-  template <std::unsigned_integral T>
-  wire_writer& put(T value) {
-    char bytes[sizeof(T)];
-    std::memcpy(bytes, &value, sizeof(T));
-    if constexpr (std::endian::native == std::endian::big)
-      std::ranges::reverse(bytes);
-    out_.append(bytes, sizeof(T));
+  wire_writer& put(std::unsigned_integral auto... values) {
+    const auto bytes = wire_bytes(values...);
+    out_.append(bytes.data(), bytes.size());
     return *this;
   }
 
@@ -49,7 +55,7 @@ public:
   explicit wire_reader(std::string_view bytes) : rest_{bytes} {}
 
   template <std::unsigned_integral T>
-  [[nodiscard]] T take() {
+  [[nodiscard, gnu::always_inline]] T take() {
     const auto bytes = take_bytes(sizeof(T));
     if (bytes.empty())
       return 0;

@@ -48,7 +48,8 @@ void applier_core::handle(apply_entries request) {
   if (!has_waiting<entries>())
     command_calls_.note_arrival(now_);
   own_ = request.own;
-  work_.emplace_back(entries{std::move(request.batches), std::move(request.waiting)});
+  work_.emplace_back(std::in_place_type<entries>, std::move(request.batches), std::move(request.waiting),
+                     std::move(spare_room_));
 }
 
 // After 5 ms, or 4 MiB of answers, other actors get the thread. For one command that takes longer, see `compute`.
@@ -126,19 +127,24 @@ void applier_core::advance(entries& batch) {
     speculative_.reset();
   if (applied_ < resumed())
     skip_resumed(batch);
-  if (!batch.is_done() && !check_tags(batch.next_index().before()))
-    return;
-  pass_time(batch);
-  if (!batch.is_done()) {
-    const auto place = batch.take_place();
-    place ? execute(*place) : apply_commands(batch);
-  }
+  do {
+    if (!batch.is_done() && !check_tags(batch.next_index().before()))
+      return;
+    pass_time(batch);
+  } while (!batch.is_done() && execute_next(batch));
   if (batch.is_done() && !hashes_.is_due() && out_.failure.empty()) {
     pass_time(batch);
     finish_front();
   } else if (!service_ && !batch.is_done()) { // A state machine need not use `end_answer`.
     finished_->raise(batch.next_index().before());
   }
+}
+
+// Returns whether the step goes on: a session's header calls no state machine, and shares the step with its commands.
+bool applier_core::execute_next(entries& batch) {
+  const auto place = batch.take_place();
+  place ? execute(*place) : apply_commands(batch);
+  return place && place->kind == entry_kind::session && out_.failure.empty();
 }
 
 bool applier_core::check_tags(log_index applied) {
@@ -354,7 +360,7 @@ void applier_core::deliver(service_delivery next) {
 void applier_core::finish_front() {
   if (service_ && service_->has_commands())
     return deliver(service_->take_commands(std::get<entries>(work_.front()).batches()));
-  const auto* batch = std::get_if<entries>(&work_.front());
+  auto* batch = std::get_if<entries>(&work_.front());
   const auto at =
       batch != nullptr ? batch->batches().back().last_position() : std::get<load_snapshot>(work_.front()).what.at;
   applied_ = at.index;
@@ -378,6 +384,8 @@ void applier_core::finish_front() {
     speculative_->add(batch->batches());
     drop_old_fork();
   }
+  if (batch != nullptr)
+    spare_room_ = batch->take_room();
   work_.pop_front();
   while (auto request = held_.take_ready(applied_))
     handle(*std::move(request));

@@ -15,12 +15,12 @@
 #include "actors/applier/tag_check.hpp"
 #include "actors/applier/view_guard.hpp"
 #include "actors/applier/workload.hpp"
+#include "actors/support/fifo.hpp"
+#include "actors/support/reused_vectors.hpp"
 #include "messages/application.hpp"
 #include "messages/machine_visit.hpp"
 #include "messages/program_version.hpp"
 #include "messages/snapshots.hpp"
-
-#include <deque>
 
 namespace troupe {
 
@@ -45,6 +45,21 @@ struct applier_output {
   std::optional<effect_news> effects;         ///< The reply to `ask_effects`.
   std::optional<std::string> thrown;          ///< A query has thrown this text.
   std::set<std::string> unknown_effects;      ///< The tags of pending effects that the program does not know.
+
+  /// Empties it for the next step, and keeps the memory of what each command needs.
+  void clear() {
+    clear_all(replies, to_peer, visits);
+    build.reset();
+    old_state.reset();
+    to_service.reset();
+    held_due_at.reset();
+    failure.clear();
+    effects.reset();
+    thrown.reset();
+    if (!unknown_effects.empty())
+      unknown_effects.clear();
+    probes_service = yields = false;
+  }
 };
 
 class applier_core {
@@ -56,14 +71,16 @@ public:
   applier_core(const applier_core&) = delete;
   applier_core& operator=(const applier_core&) = delete;
 
+  /// The next step overwrites the output.
   template <class Event>
-  [[nodiscard]] applier_output step(Event event, instant now) {
+  [[nodiscard]] applier_output& step(Event event, instant now) {
     now_ = now;
+    out_.clear();
     if (!has_work())
       time_slice_ = {now, 0};
     const drop_queue::scope slice{drops_.queue()};
     handle(std::move(event));
-    return std::exchange(out_, {});
+    return out_;
   }
 
   /// Notes that the last `work_on`, which returned `out`, has ended at `now`. Sets the times in its `applied`.
@@ -127,6 +144,7 @@ private:
   void handle(stop_peer);
 
   void advance(entries& batch);
+  [[nodiscard]] bool execute_next(entries& batch);
   void apply_commands(entries& batch);
   /// Returns false if the applier has failed.
   bool check_tags(log_index applied);
@@ -193,7 +211,8 @@ private:
   bool keeps_fork_ = false; ///< The speculative state outlives the next entries.
   view_guard views_;
   drop_pace drops_;
-  std::deque<work> work_;
+  fifo<work> work_;
+  entries::room spare_room_;
   wait waits_for_ = wait::nothing;
   state_built built_; ///< For the snapshot at the front of `work_`.
   log_index applied_;

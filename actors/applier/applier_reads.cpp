@@ -63,7 +63,7 @@ void applier_core::advance(answer_queries& request) {
     next.at = applied_.next();
     handle(std::move(next));
   } else {
-    work_.emplace_front(queries{std::move(next.block), std::move(next.who)});
+    work_.push_front(queries{std::move(next.block), std::move(next.who)});
   }
 }
 

@@ -17,7 +17,7 @@ void applier_core::handle(take_state_view request) {
     return static_cast<void>(work_.emplace_back(request));
   auto begun = std::move(work_.front());
   work_.pop_front();
-  work_.emplace_front(request);
+  work_.push_front(request);
   work_.push_front(std::move(begun));
 }
 
@@ -112,7 +112,7 @@ bool applier_core::skip_to_newest_snapshot() {
       abandon_front(refusal::not_ready);
     }
   for (; !visits.empty(); visits.pop_back())
-    work_.emplace(work_.begin() + 1, std::move(visits.back()));
+    work_.insert(work_.begin() + 1, work{std::move(visits.back())});
   return before > 0;
 }
 

@@ -2,12 +2,12 @@
 /// Finds out whether a replica's state differs from the leader's.
 #pragma once
 
+#include "actors/support/fifo.hpp"
 #include "messages/application.hpp"
 #include "messages/node_sessions.hpp"
 #include "troupe/entry.hpp"
 #include "troupe/state_machine.hpp"
 
-#include <deque>
 #include <optional>
 #include <utility>
 
@@ -47,7 +47,7 @@ public:
 private:
   void compare_with(const hashed_place& of_leader) const;
 
-  std::deque<hashed_place> recent_; ///< The newest few hashes. The leader's entry may refer to any of them.
+  fifo<hashed_place> recent_; ///< The newest few hashes. The leader's entry may refer to any of them.
   std::optional<entry_view> due_;
   bool is_ignored_ = false;
   bool was_hashing_ = false; ///< `execute_due` was called since the last `note_step`.

@@ -6,6 +6,7 @@
 /// thread.
 #pragma once
 
+#include "actors/support/reused_vectors.hpp"
 #include "messages/mutant.hpp"
 #include "messages/program_version.hpp"
 #include "messages/unfinished_query.hpp"
@@ -43,9 +44,18 @@ struct answered_portion {
 /// waiting_line.hpp; runs are in order and lie within the entries.
 template <class Who>
 class entries_workload {
+  struct run_of_commands;
+
 public:
-  entries_workload(std::vector<entry_batch> batches, std::vector<Who> waiting)
-      : batches_{std::move(batches)}, waiting_{std::move(waiting)} {
+  /// The memory of a workload that is done, for the next one.
+  struct room {
+    std::vector<command> commands;
+    std::vector<run_of_commands> runs;
+  };
+
+  entries_workload(std::vector<entry_batch> batches, std::vector<Who> waiting, room spare = {})
+      : batches_{std::move(batches)}, waiting_{std::move(waiting)}, commands_{std::move(spare.commands)},
+        runs_{std::move(spare.runs)} {
     if (!batches_.empty())
       commands_.reserve(last().value() - batches_.front().first().value() + 1);
     std::size_t who = 0;
@@ -68,6 +78,12 @@ public:
   // Runs point to who awaits them: a move keeps them in place, a copy would not.
   entries_workload(entries_workload&&) = default;
   entries_workload& operator=(entries_workload&&) = default;
+
+  /// Nothing else may be called afterwards.
+  [[nodiscard]] room take_room() {
+    clear_all(commands_, runs_);
+    return {std::move(commands_), std::move(runs_)};
+  }
 
   [[nodiscard]] bool is_done() const { return run_ == runs_.size(); }
   [[nodiscard]] log_index last() const { return batches_.back().last(); }

@@ -1,5 +1,6 @@
 #include "actors/link/frame.hpp"
 
+#include "messages/copied_bytes.hpp"
 #include "messages/wire.hpp"
 #include "troupe/assert.hpp"
 
@@ -33,14 +34,10 @@ void append_header(std::vector<char>& out, std::uint16_t type, group_id group, s
                    std::size_t tail_bytes) {
   const auto length = head.size() + tail_bytes;
   TROUPE_ASSERT(length <= frame_limit_bytes, "a frame is within its limit");
-  std::string header;
-  wire_writer fields{header};
-  fields.put(static_cast<std::uint32_t>(length)).put(std::uint32_t{0}).put(type).put(std::uint16_t{0});
-  fields.put(group.value()).put(static_cast<std::uint32_t>(head.size()));
-  std::string sum;
-  wire_writer{sum}.put(checksum(header, head));
-  header.replace(length_bytes, sum.size(), sum);
-  append(out, header);
+  auto header = wire_bytes(static_cast<std::uint32_t>(length), std::uint32_t{0}, type, std::uint16_t{0}, group.value(),
+                           static_cast<std::uint32_t>(head.size()));
+  std::ranges::copy(wire_bytes(checksum(std::string_view{header}, head)), header.begin() + length_bytes);
+  append(out, std::string_view{header});
 }
 
 } // namespace
@@ -141,7 +138,7 @@ std::optional<frame> frame_parser::take_body() {
     const auto body = chunk_.substr(0, length_);
     chunk_.remove_prefix(length_);
     const auto tail = body.substr(head_length_);
-    return finish(body.substr(0, head_length_), tail.empty() ? shared_bytes{} : shared_bytes{std::string{tail}});
+    return finish(body.substr(0, head_length_), tail.empty() ? shared_bytes{} : copy_of(tail));
   }
   if (!body_)
     body_ = std::make_shared<std::string>();

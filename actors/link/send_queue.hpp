@@ -6,10 +6,10 @@
 /// other end need not know.
 #pragma once
 
+#include "actors/support/fifo.hpp"
 #include "troupe/message_codec.hpp"
 
 #include <cstddef>
-#include <deque>
 #include <map>
 #include <vector>
 
@@ -42,10 +42,10 @@ private:
   void begin(std::vector<char>& out, encoded_message message);
   void go_on(std::vector<char>& out);
 
-  std::deque<shared_bytes> rest_; ///< Of the long message that is leaving.
-  std::deque<encoded_message> short_ones_;
-  std::deque<encoded_message> long_ones_;
-  std::map<group_id, std::deque<log_index>> entries_; ///< What each request with entries that waits stands on.
+  fifo<shared_bytes> rest_; ///< Of the long message that is leaving.
+  fifo<encoded_message> short_ones_;
+  fifo<encoded_message> long_ones_;
+  std::map<group_id, fifo<log_index>> entries_; ///< What each request with entries that waits stands on.
   std::size_t bytes_ = 0;
   std::size_t answer_bytes_ = 0;
 };

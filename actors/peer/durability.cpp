@@ -102,7 +102,7 @@ void durability::complete(write_id up_to, term_number term, instant now) {
       send(std::move(each.message), rests_on::nothing());
     else if (each.until <= completed_ && !std::holds_alternative<request_vote>(each.message))
       send(as_refusal(std::move(each.message), term));
-  std::erase_if(held_, [this](const auto& each) { return each.until <= completed_; });
+  held_.erase_if([this](const auto& each) { return each.until <= completed_; });
 }
 
 void durability::postpone(duration by, instant now) {

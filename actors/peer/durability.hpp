@@ -2,10 +2,9 @@
 /// The writes that are under way to a peer's disk, and the messages that wait for them.
 #pragma once
 
+#include "actors/support/fifo.hpp"
 #include "messages/persistence.hpp"
 #include "troupe/message_codec.hpp"
-
-#include <deque>
 
 namespace troupe {
 
@@ -87,8 +86,8 @@ private:
   log_write next_;
   std::optional<log_index> void_from_; ///< By `next_`.
   std::vector<waiting_message> fresh_; ///< The messages of this step.
-  std::deque<waiting_message> held_;
-  std::deque<pending_write> pending_;
+  fifo<waiting_message> held_;
+  fifo<pending_write> pending_;
   std::size_t pending_bytes_ = 0;
   hard_state written_vote_;
   log_index written_last_;

@@ -3,10 +3,9 @@
 #pragma once
 
 #include "actors/peer/entry_memory.hpp"
+#include "actors/support/fifo.hpp"
 #include "messages/node_sessions.hpp"
 #include "troupe/entry.hpp"
-
-#include <deque>
 
 namespace troupe {
 
@@ -56,7 +55,7 @@ private:
     std::uint64_t intents_before;
   };
 
-  std::deque<held> blocks_;
+  fifo<held> blocks_;
   std::uint64_t count_ = 0;
   std::size_t bytes_ = 0;
   std::uint64_t intents_ = 0;

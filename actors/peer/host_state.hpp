@@ -13,6 +13,13 @@
 
 namespace troupe {
 
+/// The wall clock, as read between `before` and `after`. One reading serves a whole turn of the loop.
+struct wall_reading {
+  std::int64_t wall = 0;
+  instant before{};
+  instant after{};
+};
+
 /// Each budget is at least twice the limit of one group. So a single group meets only its own limits.
 class host_state {
 public:
@@ -26,6 +33,8 @@ public:
   const std::shared_ptr<host_budget> uncommitted; ///< Entries that its leaders have accepted, until their commit.
   const std::shared_ptr<host_budget> unwritten;   ///< Entries that wait for its disk.
   const std::shared_ptr<host_budget> unapplied;   ///< Entries that wait at its appliers.
+
+  wall_reading wall; ///< All its groups have the same clock.
 
   /// Returns the budget of entries and snapshots for that host. Each has its own, so a hung one stops no other.
   [[nodiscard]] std::shared_ptr<host_budget> in_flight_to(peer_id host) {

@@ -102,7 +102,9 @@ bool leader::finish_step() {
   pace_.note(std::max(peer_.commit, before_term_), peer_.log.last_index(), peer_.now);
   const bool writes = flushes_ || peer_.disk.has_more_than_entries(peer_.vote);
   auto entries = writes ? peer_.disk.unwritten() : std::vector<entry_batch>{};
-  if (has_update_ || peer_.out.commit_advanced || !entries.empty()) {
+  const bool is_prompt = peer_.out.commit_advanced && notices_.note_commit(peer_.is_host_busy, peer_.now);
+  if (is_prompt || has_update_ || !entries.empty()) {
+    notices_.note_sent();
     peer_.out.news = {send_deadline(), peer_.commit, peer_.log.last_index(), reads_.round(), std::move(entries)};
     peer_.out.news->is_idle = is_idle();
     peer_.out.news->paused = peer_.paused;
@@ -424,6 +426,7 @@ void leader::refill_rolled_back() {
 next_role leader::tick() {
   const auto now = peer_.now;
   const auto& times = peer_.options.times;
+  has_update_ = notices_.take_due(now);
   if (now < looks_at_)
     return {};
   looks_at_ = is_idle() ? next_idle_beat(now, times.idle_heartbeat) : now + times.heartbeat;

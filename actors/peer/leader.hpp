@@ -5,6 +5,7 @@
 #include "actors/peer/follower_progress.hpp"
 #include "actors/peer/handover.hpp"
 #include "actors/peer/leader_log.hpp"
+#include "actors/peer/policies/commit_notices.hpp"
 #include "actors/peer/policies/commit_pace.hpp"
 #include "actors/peer/policies/time_keeper.hpp"
 #include "actors/peer/quorum.hpp"
@@ -68,7 +69,7 @@ public:
   [[nodiscard]] log_index before_term() const { return before_term_; }
   /// Returns when a quorum last confirmed it, once it has committed in its term.
   [[nodiscard]] std::optional<instant> confirmed_at(instant now) const;
-  [[nodiscard]] instant deadline() const { return looks_at_; }
+  [[nodiscard]] instant deadline() const { return std::min(looks_at_, notices_.deadline()); }
   /// Returns false while full disks make the leader refuse commands.
   [[nodiscard]] bool has_disk_space_at_quorum() const;
 
@@ -125,6 +126,7 @@ private:
   leader_log log_{peer_};
   time_keeper time_{peer_, log_};
   commit_pace pace_{peer_.options.times.election_timeout_min};
+  commit_notices notices_{peer_.options.times};
   read_index reads_;
   std::vector<confirmed_read> pair_reads_; ///< Followers' reads that need no round. The next `flush` reports them.
   bool has_needed_spare_ = false; ///< A spare follower has begun to read. The next `flush` notifies its replicator.

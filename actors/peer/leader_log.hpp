@@ -4,8 +4,8 @@
 
 #include "actors/peer/held_blocks.hpp"
 #include "actors/peer/raft_state.hpp"
+#include "actors/support/fifo.hpp"
 
-#include <deque>
 #include <utility>
 
 namespace troupe {
@@ -54,9 +54,9 @@ private:
   void count_uncommitted(log_index last, std::size_t bytes);
 
   raft_state& peer_;
-  std::deque<std::pair<log_index, std::size_t>> uncommitted_; ///< The last index and the bytes of each proposal.
-  std::size_t uncommitted_bytes_ = 0;                         ///< The sum of those bytes.
-  entry_block_builder gathered_;                              ///< Empty while blocks are held.
+  fifo<std::pair<log_index, std::size_t>> uncommitted_; ///< The last index and the bytes of each proposal.
+  std::size_t uncommitted_bytes_ = 0;                   ///< The sum of those bytes.
+  entry_block_builder gathered_;                        ///< Empty while blocks are held.
   held_blocks held_;
   bool holds_configuration_ = false;
   instant appended_at_ = peer_.now;

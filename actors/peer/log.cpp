@@ -20,7 +20,7 @@ std::vector<term_run>::const_iterator run_of(const std::vector<term_run>& runs, 
 } // namespace
 
 raft_log::raft_log(const recovered_group& recovered)
-    : base_{recovered.start.before}, runs_{recovered.terms}, window_{recovered.tail.begin(), recovered.tail.end()},
+    : base_{recovered.start.before}, runs_{recovered.terms}, window_{recovered.tail},
       last_{std::max(recovered.last, base_.index)}, last_time_{recovered.start.time} {
   for (const auto& batch : window_) {
     window_bytes_ += memory_bytes(batch);
@@ -108,7 +108,7 @@ bool raft_log::in_window(log_index index) const {
   return !window_.empty() && window_.front().first() <= index && index <= last_;
 }
 
-std::deque<entry_batch>::const_iterator raft_log::batch_of(log_index index) const {
+fifo<entry_batch>::const_iterator raft_log::batch_of(log_index index) const {
   // Nearly always it is one of the newest, and a search through all would miss the cache at each step.
   constexpr std::ptrdiff_t newest = 16;
   const bool is_new = std::ssize(window_) > newest && (window_.end() - newest)->first() <= index;

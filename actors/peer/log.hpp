@@ -2,10 +2,10 @@
 /// A peer's log as the core sees it: where it begins, every entry's term, and the newest entries themselves.
 #pragma once
 
+#include "actors/support/fifo.hpp"
 #include "troupe/entry.hpp"
 #include "troupe/storage.hpp"
 
-#include <deque>
 #include <vector>
 
 namespace troupe {
@@ -77,11 +77,11 @@ private:
   /// For an assertion: what is asked for, and what there is.
   [[nodiscard]] std::string in_words(log_index asked) const;
 
-  [[nodiscard]] std::deque<entry_batch>::const_iterator batch_of(log_index index) const;
+  [[nodiscard]] fifo<entry_batch>::const_iterator batch_of(log_index index) const;
 
   log_position base_;
   std::vector<term_run> runs_;
-  std::deque<entry_batch> window_;
+  fifo<entry_batch> window_;
   std::size_t window_bytes_ = 0;
   log_index last_;
   std::int64_t last_time_ = 0;

@@ -50,7 +50,8 @@ void peer_core::check_caught_up() {
   is_lagging_ = !caught_up_at_ || std::min(feed_.applied_index(), state_.disk.durable_last()) < *caught_up_at_;
 }
 
-void peer_core::pass_on(raft_output& out) {
+// Whatever may step Raft again comes last, and reads nothing of `out`.
+peer_core::raft_result peer_core::pass_on(raft_output& out) {
   const auto emit_all = [this](auto& actions) {
     for (auto& each : actions)
       peer_.emit(std::move(each));
@@ -65,27 +66,36 @@ void peer_core::pass_on(raft_output& out) {
     peer_.emit(*out.campaign);
   if (out.followers_changed)
     match_replicators();
-  if (out.news) {
-    const auto confirmed_at = raft_.leadership()->confirmed_at(peer_.now);
-    for (const auto& [id, one] : raft_.leadership()->followers()) {
-      out.news->spare = one.spare;
-      out.news->times = one.clock.times(confirmed_at);
-      peer_.emit(to_replicator{id, *out.news});
-    }
-  }
+  if (out.news)
+    pass_on(*out.news);
+  const raft_result result{out.refused, out.is_for_replicator};
+  const auto ended = out.leadership_ended;
+  const auto install = out.install;
+  const bool has_committed = out.commit_advanced;
   requests_.handle(out);
-  if (out.leadership_ended)
-    session_.end_leadership(*out.leadership_ended);
-  if (out.install) {
-    snapshots_.note_installed(*out.install);
-    feed_.install(*out.install);
+  if (ended)
+    session_.end_leadership(*ended);
+  if (install) {
+    snapshots_.note_installed(*install);
+    feed_.install(*install);
   }
-  if (out.commit_advanced)
+  if (has_committed)
     feed_.feed();
   if (const auto& members = state_.history.committed();
       std::exchange(reported_version_, members.version) != members.version) {
     peer_.emit(members);
     ++members_reported_;
+  }
+  return result;
+}
+
+void peer_core::pass_on(leader_news& news) {
+  const auto confirmed_at = raft_.leadership()->confirmed_at(peer_.now);
+  auto left = raft_.leadership()->followers().size();
+  for (const auto& [id, one] : raft_.leadership()->followers()) {
+    news.spare = one.spare;
+    news.times = one.clock.times(confirmed_at);
+    peer_.emit(--left > 0 ? to_replicator{id, news} : to_replicator{id, std::move(news)});
   }
 }
 
@@ -99,7 +109,8 @@ peer_output peer_core::finish_step() {
   session_.send();
   if (const auto entry = agenda_.advance())
     agenda_.note_proposed(!run_raft(raft_event::propose{*entry}).refused);
-  advance_evaluations();
+  if (!evaluations_.is_unused())
+    advance_evaluations();
   applier_watch_.admit_requests();
   feed_.note_reads();
   feed_.report_up_to_date();
@@ -124,8 +135,8 @@ peer_output peer_core::finish_step() {
 // late: it fires with one of the last heartbeats before it, finds nothing due, and is set again.
 timer_slack peer_core::slack_of_timer(duration after) const {
   const auto heartbeat = state_.options.times.heartbeat;
-  if (raft_.is_leader())
-    return {.late = after / 8};
+  if (raft_.is_leader()) // A shorter timer is that of a commit notice or of a deadline.
+    return {.late = after > heartbeat / 2 ? after / 8 : duration::zero()};
   return {.early = after > 3 * heartbeat ? 2 * heartbeat : duration::zero()};
 }
 
@@ -190,7 +201,7 @@ void peer_core::start_session() {
 void peer_core::handle(client_batch&& batch) {
   if (session_start_.present() != session_start::phase::unnumbered)
     requests_.handle(keep_operations{});
-  if (requests_.awaits_first_leader() && !is_stopped())
+  if (requests_.awaits_first_leader() && !is_stopped() && !batch.is_accepted)
     peer_.emit(client_reply{batch.who}); // Otherwise the next batch would begin its wait when this one's ends.
   if (batch.what == operation::command)
     session_.submit(std::move(batch));
@@ -291,7 +302,7 @@ void peer_core::handle(const forward& request) {
 void peer_core::answer_change(const awaiting& who, std::string_view request) {
   if (const auto change = decode_change_request(request)) {
     answer_list answer;
-    answer.add(encode(*run_raft(*change).change));
+    answer.add(encode(*ask_raft(*change).change));
     peer_.emit(client_reply{who, std::move(answer)});
   }
 }
@@ -360,7 +371,7 @@ void peer_core::handle(transfer_asked asked) {
     return handle(change_asked{
         asked.asker,
         {.what = change_request::kind::transfer, .id = asked.request.to, .begun_with = state_.term().value()}});
-  const auto why = run_raft(asked.request).why_not;
+  const auto why = ask_raft(asked.request).why_not;
   peer_.emit(change_ended{asked.asker, {{why.empty() ? result::done : result::not_done, why}}});
 }
 
@@ -370,7 +381,7 @@ void peer_core::pass_on(const pending_changes::output& out) {
   const envelope to_leader{state_.group, state_.self, state_.leader, {}};
   for (const auto& [asker, request] : out.ask)
     if (raft_.is_leader())
-      pass_on(changes_.step(asker, *run_raft(request).change));
+      pass_on(changes_.step(asker, *ask_raft(request).change));
     else
       peer_.emit(make_forward(to_leader, change_numbers_ + asker, forwarded::change_of_members{encode(request)}));
 }
@@ -497,7 +508,7 @@ void peer_core::watch_evaluations(duration late) {
 
 void peer_core::watch_applier(duration late) {
   const auto better = applier_watch_.tick(evaluations_.is_running(), late);
-  if (better != nobody && run_raft(hand_over{nobody, handover_reason::apply_behind}).why_not.empty())
+  if (better != nobody && ask_raft(hand_over{nobody, handover_reason::apply_behind}).why_not.empty())
     peer_.log(fact::weight::warn, "event=apply_behind follower=", better,
               " ms=", applier_watch_.waited() / std::chrono::milliseconds{1}, " applied=", state_.applied,
               " commit=", state_.commit);
@@ -540,41 +551,38 @@ void peer_core::compact(snapshot_schedule::compaction plan) {
   snapshots_.look();
 }
 
-std::string_view peer_core::role_name() const {
+const char* peer_core::role_name() const {
   if (raft_.is_stopped())
     return "stopped";
   return raft_.is_leader() ? "leader" : raft_.is_candidate() ? "candidate" : "follower";
 }
 
 peer_core::news_key peer_core::key_of_news(instant now) const {
-  const auto term = state_.leader != nobody ? state_.term() : term_number{};
-  return {state_.leader,
-          term,
-          role_name(),
-          members_reported_,
-          levels(),
-          lacks_room(now),
-          evaluation_count_,
-          state_.room.fault(),
-          state_.history.committed().cluster_id,
-          id_floor_,
-          is_lagging_,
-          state_.is_paced && state_.is_applier_hung};
+  return {.leader = state_.leader,
+          .term = state_.leader != nobody ? state_.term() : term_number{},
+          .role = role_name(),
+          .reports = members_reported_ + evaluation_count_,
+          .cluster_id = state_.history.committed().cluster_id,
+          .id_floor = id_floor_,
+          .levels = levels(),
+          .fault = state_.room.fault(),
+          .lacks_room = raft_.is_leader() && lacks_room(now),
+          .is_lagging = is_lagging_,
+          .is_hung = state_.is_paced && state_.is_applier_hung};
 }
 
 peer_news peer_core::news(instant now) const {
-  const auto [leader, term, role, reported, own_levels, is_full, evaluations, fault, cluster_id, id_floor, is_lagging,
-              is_hung] = key_of_news(now);
+  const auto key = key_of_news(now);
   const auto& members = state_.history.committed();
-  return {{leader, term, std::string{role}, raft_.is_leader(), members.listed()},
+  return {{key.leader, key.term, key.role, raft_.is_leader(), members.listed()},
           members,
-          own_levels,
-          is_full,
+          key.levels,
+          key.lacks_room,
           evaluation_,
-          fault,
-          id_floor,
-          is_lagging,
-          is_hung};
+          key.fault,
+          key.id_floor,
+          key.is_lagging,
+          key.is_hung};
 }
 
 bool peer_core::lacks_room(instant now) const {

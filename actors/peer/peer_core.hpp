@@ -103,6 +103,9 @@ public:
   /// Returns its shares of its host's budgets. No step may follow.
   void leave_host();
 
+  /// See `commit_notices`.
+  void set_host_busy(bool is_busy) { raft_.set_host_busy(is_busy && state_.group != group_id{}); }
+
   /// Keeps the label for the next report of its evaluation. That has no output, so it needs no step.
   void note_label(evaluation_labelled event) { evaluations_.handle(std::move(event)); }
 
@@ -114,8 +117,20 @@ public:
   [[nodiscard]] bool is_stopped() const { return raft_.is_stopped(); }
 
   [[nodiscard]] peer_news news(instant now) const;
-  using news_key = std::tuple<peer_id, term_number, std::string_view, std::uint64_t, level_state, bool, std::uint64_t,
-                              disk_fault, std::uint64_t, std::uint64_t, bool, bool>;
+  struct news_key {
+    peer_id leader;
+    term_number term;
+    const char* role = nullptr; ///< Each role has one literal.
+    std::uint64_t reports = 0;  ///< Of members and of evaluations.
+    std::uint64_t cluster_id = 0;
+    std::uint64_t id_floor = 0;
+    level_state levels;
+    disk_fault fault = disk_fault::none;
+    bool lacks_room = false;
+    bool is_lagging = false;
+    bool is_hung = false;
+    friend bool operator==(const news_key&, const news_key&) = default;
+  };
   /// Returns a value that changes when `news` does, and is cheap enough for each step.
   [[nodiscard]] news_key key_of_news(instant now) const;
 
@@ -194,7 +209,14 @@ private:
   void handle(const fetch_piece& request) { snapshots_.handle(request); }
   void handle(const piece_read& read);
 
-  raft_output run_raft(const auto& event) {
+  /// What the caller of a frequent step reads of its output.
+  struct raft_result {
+    std::optional<refusal> refused;
+    bool is_for_replicator = false;
+  };
+  raft_result run_raft(const auto& event) { return pass_on(raft_.step(event, peer_.now)); }
+  /// The same, with a copy of the whole output.
+  raft_output ask_raft(const auto& event) {
     auto out = raft_.step(event, peer_.now);
     pass_on(out);
     return out;
@@ -205,10 +227,11 @@ private:
   void start_session();
   [[nodiscard]] level_agreement::context level_context() const;
   void pass_on(const level_agreement::output& out);
-  void pass_on(raft_output& out);
+  raft_result pass_on(raft_output& out);
+  void pass_on(leader_news& news);
   void pass_on(const pending_changes::output& out);
   [[nodiscard]] const level_state& levels() const { return levels_.state(); }
-  [[nodiscard]] std::string_view role_name() const;
+  [[nodiscard]] const char* role_name() const;
   [[nodiscard]] bool lacks_room(instant now) const;
   [[nodiscard]] peer_output finish_step();
   [[nodiscard]] timer_slack slack_of_timer(duration after) const;

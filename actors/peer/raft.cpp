@@ -27,9 +27,9 @@ bool is_well_formed(const install_snapshot& piece) {
 //
 // For example, node 2 votes for node 1 in term 5, and loses power. If its reply had left before the write, node 2
 // could restart, and vote for node 3. Term 5 would have two leaders.
-raft_output raft::finish_step() {
+raft_output& raft::finish_step() {
   if (phase_ != phase::active)
-    return std::exchange(peer_.out, {});
+    return peer_.out;
   receiver_.finish_step();
   bool writes_now = true;
   if (is_leader()) // Its new entries wait for `flush`, so that all that arrives together is one write.
@@ -45,7 +45,7 @@ raft_output raft::finish_step() {
     peer_.timer.note_vote_pending(peer_.now);
   else
     peer_.timer.note_vote_durable(peer_.now, peer_.leader != nobody);
-  return std::exchange(peer_.out, {});
+  return peer_.out;
 }
 
 // A peer begins as a follower (§5.2), also if it led before its restart.

@@ -21,10 +21,11 @@ public:
   raft(const raft&) = delete;
   raft& operator=(const raft&) = delete;
 
-  /// `event` is anything that has a `handle` below.
+  /// `event` is anything that has a `handle` below. The next step overwrites the output.
   template <class Event>
-  [[nodiscard]] raft_output step(const Event& event, instant now) {
+  [[nodiscard]] raft_output& step(const Event& event, instant now) {
     peer_.now = now;
+    peer_.out.clear();
     if (!std::is_same_v<Event, raft_event::gather> && has_gathered())
       leading()->append_gathered();
     if constexpr (requires { handle_always(event); })
@@ -49,6 +50,8 @@ public:
   /// See `raft_state::host`. A peer that has joined one leaves it at its end.
   void join_host(std::shared_ptr<const host_state> host);
   void leave_host();
+  /// See `commit_notices`.
+  void set_host_busy(bool is_busy) { peer_.is_host_busy = is_busy; }
   /// Sets the feature levels, which read leases depend on. The first call comes before `raft_event::begin`.
   void set_levels(const level_state& levels) { peer_.levels = levels; }
   /// Notes that the state machine has applied the log up to `index`.
@@ -139,7 +142,7 @@ private:
   void handle_always(const linked_members& linked);
   void handle_always(const snapshot_written& report) { peer_.note_snapshot(report.what); }
 
-  [[nodiscard]] raft_output finish_step();
+  [[nodiscard]] raft_output& finish_step();
   void become(next_role next);
   [[nodiscard]] next_role become_candidate(next_role next);
   [[nodiscard]] bool has_higher_term(const envelope& about) const;

@@ -4,6 +4,7 @@
 
 #include "actors/members/change.hpp"
 #include "actors/peer/read_index.hpp"
+#include "actors/support/reused_vectors.hpp"
 #include "messages/persistence.hpp"
 #include "messages/replication.hpp"
 #include "messages/snapshots.hpp"
@@ -142,6 +143,19 @@ struct raft_output {
   bool is_for_replicator = false;    ///< Of a follower's reply: it answers a present replicator.
   std::string why_not;               ///< Of `hand_over`.
   std::optional<change_step> change; ///< Of a `change_request`.
+
+  /// Empties it for the next step, and keeps its memory.
+  void clear() {
+    clear_all(send, writes, pieces, confirmed_reads, failed_reads, facts);
+    leadership_ended.reset();
+    news.reset();
+    install.reset();
+    campaign.reset();
+    refused.reset();
+    change.reset();
+    why_not.clear();
+    followers_changed = commit_advanced = is_for_replicator = false;
+  }
 };
 
 } // namespace troupe

@@ -149,7 +149,8 @@ struct raft_state {
   std::shared_ptr<const host_state> host; ///< Null unless it runs on a host of groups.
   budget_share uncommitted;               ///< Its shares of that host's budgets.
   budget_share unwritten;
-  duration paused{}; ///< The sum of all `raft_event::paused`.
+  bool is_host_busy = false; ///< Never for the catalog.
+  duration paused{};         ///< The sum of all `raft_event::paused`.
   peer_counters counters;
 
   instant now{};              ///< The time of the present step.

@@ -2,10 +2,10 @@
 /// Linearizable reads without writing to the log (thesis 6.4).
 #pragma once
 
+#include "actors/support/fifo.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <vector>
 
@@ -60,8 +60,8 @@ private:
     std::uint64_t round = 0;
   };
 
-  std::deque<read> fresh_;
-  std::deque<read> waiting_;
+  fifo<read> fresh_;
+  fifo<read> waiting_;
   std::uint64_t round_ = 0;
 };
 

@@ -2,9 +2,8 @@
 /// Read leases (docs/decisions/0031-read-leases.md): what the leader counts on, and what a follower promises.
 #pragma once
 
+#include "actors/support/fifo.hpp"
 #include "troupe/peer_options.hpp"
-
-#include <deque>
 
 namespace troupe {
 
@@ -46,7 +45,7 @@ private:
   [[nodiscard]] duration usable() const;
 
   duration length_;
-  std::deque<requested_lease> requested_; ///< Not granted yet, and not expired.
+  fifo<requested_lease> requested_; ///< Not granted yet, and not expired.
   requested_lease newest_;
   instant until_ = instant::min();
 };

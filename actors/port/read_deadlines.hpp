@@ -3,10 +3,10 @@
 #pragma once
 
 #include "actors/requests/overtime.hpp"
+#include "actors/support/fifo.hpp"
 #include "messages/evaluation_report.hpp"
 
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <utility>
 
@@ -62,7 +62,7 @@ private:
 
   duration limit_;
   overtime overtime_{limit_};
-  std::deque<batch> open_;
+  fifo<batch> open_;
   evaluation_report evaluation_;
   bool is_timer_set_ = false;
 };

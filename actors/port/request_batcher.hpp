@@ -2,6 +2,7 @@
 /// Which operations travel together, and whose they are.
 #pragma once
 
+#include "actors/support/fifo.hpp"
 #include "troupe/assert.hpp"
 #include "troupe/client_messages.hpp"
 #include "troupe/peer_options.hpp"
@@ -9,7 +10,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -207,7 +207,7 @@ private:
   };
 
   struct kind {
-    std::deque<request_batch> waiting; ///< The last one is gathering.
+    fifo<request_batch> waiting; ///< The last one is gathering.
     std::optional<std::uint64_t> unaccepted;
     std::uint64_t last_submitted = 0;
     std::size_t expected_bytes = 0; ///< The next batch begins with room for as much as the last one held.

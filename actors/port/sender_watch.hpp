@@ -2,10 +2,10 @@
 /// A port's part in monitors: it names the senders of commands, and reports their exits.
 #pragma once
 
+#include "actors/support/fifo.hpp"
 #include "messages/monitor_commands.hpp"
 #include "messages/mutant_names.hpp"
 
-#include <deque>
 #include <unordered_map>
 
 namespace troupe {
@@ -57,7 +57,7 @@ private:
 
   sender_id last_;
   std::unordered_map<const void*, std::uint64_t> ids_;
-  std::deque<std::string> unsent_;
+  fifo<std::string> unsent_;
   std::size_t under_way_ = 0;
 };
 

@@ -6,8 +6,8 @@
 
 #include <chrono>
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <list>
 #include <utility>
 
 namespace troupe {
@@ -99,9 +99,9 @@ private:
 
   std::function<instant()> clock_;
   std::function<void()> send_due_;
-  std::deque<std::function<void()>> callbacks_;
-  std::deque<std::function<void()>> replies_;
-  std::deque<std::function<bool()>> operations_;
+  std::list<std::function<void()>> callbacks_;
+  std::list<std::function<void()>> replies_;
+  std::list<std::function<bool()>> operations_;
   instant began_at_{};
   std::uint32_t steps_ = 0;
   bool is_due_sent_ = false;

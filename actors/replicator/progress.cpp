@@ -21,8 +21,6 @@ constexpr int timeouts_remembered = 30;
 /// In a row. A network that is down may fail each call at once, and trying again as quickly would keep everybody busy:
 /// then heartbeats feel for the follower, and nothing else goes until one is answered.
 constexpr unsigned most_losses = 1;
-/// After a pause, so many commit notices in a row leave at once. Waking a blocked client takes more than one commit.
-constexpr int prompt_notices = 3;
 
 } // namespace
 
@@ -195,17 +193,16 @@ void progress::handle(const entries_fetched& fetched) {
 
 // -- time ------------------------------------------------------------------------------------------------------------
 
-progress_output progress::finish_step() {
+progress_output& progress::finish_step() {
   send_what_may_go();
-  settle_notice();
+  send_notice();
   if (share_ != nullptr)
     settle_budget();
   if (!std::exchange(is_beat_timer_set_, true))
     out_.beat_at = next_beat();
-  const auto due = std::min(batch_due_.value_or(instant::max()), notice_due_.value_or(instant::max()));
-  if (due < (notice_timers_.empty() ? instant::max() : notice_timers_.back()))
-    out_.notice_at = notice_timers_.emplace_back(due);
-  return std::exchange(out_, {});
+  if (batch_due_ && (batch_timers_.empty() || *batch_due_ < batch_timers_.back()))
+    out_.batch_at = batch_timers_.emplace_back(*batch_due_);
+  return out_;
 }
 
 void progress::handle(budget_turn) {
@@ -218,8 +215,8 @@ void progress::handle(beat_due) {
   tick();
 }
 
-void progress::handle(troupe::notice_due) {
-  notice_timers_.pop_back();
+void progress::handle(troupe::batch_due) {
+  batch_timers_.pop_back();
   tick();
 }
 
@@ -235,11 +232,10 @@ void progress::tick() {
       transfer()->beat(now_);
   }
   send_what_may_go();
-  const bool notice = notice_due_ && now_ >= *notice_due_;
-  const bool beats = now_ >= next_beat() || notice;
+  const bool beats = now_ >= next_beat();
   if (may_speak() && beats) {
     send_heartbeat();
-  } else if (now_ >= next_beat()) {
+  } else if (beats) {
     last_told_at_ = now_; // Silenced: look again one interval later.
     owes_beat_ = true;
   }
@@ -477,7 +473,7 @@ void progress::expire() {
   }
   const auto long_ago = now_ - timeouts_remembered * options_.times.election_timeout_max;
   if (!in_flight_.empty() && in_flight_.front().sent_at < long_ago)
-    std::erase_if(in_flight_, [&](const sent_request& sent) { return sent.entries == 0 && sent.sent_at < long_ago; });
+    in_flight_.erase_if([&](const sent_request& sent) { return sent.entries == 0 && sent.sent_at < long_ago; });
 }
 
 /// What is on its way will not arrive in order: feel anew for where the logs agree.
@@ -531,29 +527,11 @@ void progress::fetch_if_needed() {
   out_.fetch = fetch_entries{about_.to, about_.term, incarnation_, next_, options_.limits.request_bytes};
 }
 
-void progress::settle_notice() {
-  // While entries are about to go, the commit index travels with what is sent anyway.
-  // While silenced, nothing falls due: it would only fall due again, at once. News of a lease comes through here.
-  // And no heartbeat tells more than the position proves that it stands on.
-  const bool wanted = commit_sent_ < std::min({commit_, match_, heartbeat_position().index})
-      && outbox_.empty() && may_speak();
-  if (!wanted)
-    notice_due_.reset();
-  else if (!notice_due_)
-    schedule_notice();
-}
-
-// Subscribers and blocked clients at the follower wait for the notice, so it leaves at once while commits are rare.
-// With more than one commit per `commit_notice`, the next entries will probably carry the index, and save a message.
-void progress::schedule_notice() {
-  const auto interval = options_.times.commit_notice;
-  const auto limit = now_ + prompt_notices * interval;
-  const auto busy_until = std::max(notices_busy_until_, now_) + interval;
-  notices_busy_until_ = std::min(busy_until, limit);
-  if (busy_until <= limit)
+// The leader decides when a commit is news: see `commit_notices`. Entries that are about to go carry the index anyway.
+// No heartbeat tells more than the position proves that it stands on.
+void progress::send_notice() {
+  if (outbox_.empty() && commit_sent_ < std::min({commit_, match_, heartbeat_position().index}) && may_speak())
     send_heartbeat();
-  else
-    notice_due_ = now_ + interval;
 }
 
 } // namespace troupe

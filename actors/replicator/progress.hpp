@@ -4,6 +4,8 @@
 
 #include "actors/peer/host_budget.hpp"
 #include "actors/replicator/snapshot_transfer.hpp"
+#include "actors/support/fifo.hpp"
+#include "actors/support/reused_vectors.hpp"
 #include "messages/mutant.hpp"
 #include "messages/replication.hpp"
 #include "messages/snapshots.hpp"
@@ -11,7 +13,6 @@
 #include "troupe/peer_options.hpp"
 #include "troupe/raft_messages.hpp"
 
-#include <deque>
 #include <optional>
 #include <vector>
 
@@ -25,7 +26,16 @@ struct progress_output {
   std::optional<troupe::fetch_piece> fetch_piece;
   std::optional<follower_heard> heard;
   std::optional<instant> beat_at;   ///< `beat_due` is to come then,
-  std::optional<instant> notice_at; ///< and `notice_due` then.
+  std::optional<instant> batch_at; ///< and `batch_due` then.
+
+  /// Empties it for the next step, and keeps its memory.
+  void clear() {
+    clear_all(send, send_pieces);
+    fetch.reset();
+    fetch_piece.reset();
+    heard.reset();
+    beat_at = batch_at = std::nullopt;
+  }
 };
 
 class progress {
@@ -38,10 +48,11 @@ public:
   /// From now on, entries and pieces need room in `share`, which must outlive this. `budget_turn` ends each wait.
   void use_budget(budget_share& share) { share_ = &share; }
 
-  /// `event` is anything that has a `handle` below.
+  /// `event` is anything that has a `handle` below. The next step overwrites the output.
   template <class Event>
-  [[nodiscard]] progress_output step(const Event& event, instant now) {
+  [[nodiscard]] progress_output& step(const Event& event, instant now) {
     now_ = now;
+    out_.clear();
     replied_at_ = std::min(replied_at_, now);
     handle(event);
     return finish_step();
@@ -52,9 +63,6 @@ public:
     return is_idle_ ? next_idle_beat(last_told_at_, options_.times.idle_heartbeat)
                     : last_told_at_ + options_.times.heartbeat;
   }
-  /// When the follower is to be told of the commit index, if nothing else will.
-  [[nodiscard]] std::optional<instant> notice_due() const { return notice_due_; }
-
   /// When the entries or the read round go out that gather for a spare follower; nothing if none do.
   [[nodiscard]] std::optional<instant> batch_due() const { return batch_due_; }
 
@@ -102,11 +110,11 @@ private:
   void handle(const piece_fetched& fetched);
   void handle(budget_turn);
   void handle(beat_due);
-  void handle(troupe::notice_due);
-  /// Lets time pass: heartbeats, commit notices, requests nobody answered.
+  void handle(troupe::batch_due);
+  /// Lets time pass: heartbeats, gathered entries, requests nobody answered.
   void tick();
 
-  [[nodiscard]] progress_output finish_step();
+  [[nodiscard]] progress_output& finish_step();
   [[nodiscard]] snapshot_transfer* transfer() { return std::get_if<snapshot_transfer>(&mode_); }
   void take_in(const std::vector<entry_batch>& batches);
   [[nodiscard]] std::size_t held_bytes() const;
@@ -134,8 +142,7 @@ private:
   [[nodiscard]] std::optional<log_position> position_in_outbox(log_index index) const;
   void drop_from_outbox(log_index next);
   void fetch_if_needed();
-  void settle_notice();
-  void schedule_notice();
+  void send_notice();
   [[nodiscard]] std::optional<sent_request> take_sent(std::uint64_t number);
   void remember(const sent_request& sent);
   void note_told();
@@ -167,7 +174,7 @@ private:
   std::optional<log_position> previous_; ///< Position before `next_`; nothing until it is fetched.
   log_position anchor_;                  ///< A position known to be in the follower's log.
 
-  std::deque<entry_batch> outbox_; ///< Consecutive, from `next_` on; empty while `previous_` is not known.
+  fifo<entry_batch> outbox_; ///< Consecutive, from `next_` on; empty while `previous_` is not known.
   std::size_t outbox_bytes_ = 0;
   bool fetching_ = false;
   budget_share* share_ = nullptr;
@@ -180,7 +187,7 @@ private:
   bool is_rolled_back_ = false;   ///< Only heartbeats go from then on. The leader decides when to refill it.
   unsigned losses_ = 0;           ///< Requests known to be lost since the last answer.
 
-  std::deque<sent_request> in_flight_; ///< In order of number; heartbeats, too.
+  fifo<sent_request> in_flight_; ///< In order of number; heartbeats, too.
   std::uint64_t given_up_ = 0;         ///< Refusals of requests up to this number are of the past: sent before
                                        ///< the stream began.
   std::size_t in_flight_requests_ = 0; ///< With entries, like the two sums below.
@@ -189,8 +196,6 @@ private:
   std::uint64_t number_ = TROUPE_MUTANT(Q4) ? 0 : about_.term.value() * request_numbers_per_term;
   instant last_told_at_{};
   instant try_again_at_{}; ///< What was put off; not the next heartbeat: reads send some between.
-  std::optional<instant> notice_due_;
-  instant notices_busy_until_{}; ///< A leaky bucket: each commit that needs a notice adds `commit_notice`.
   spare_for spare_;
   bool is_idle_ = false;
   std::optional<std::int64_t> time_base_;
@@ -198,7 +203,7 @@ private:
   instant entries_sent_at_{};
   std::optional<instant> batch_due_;
   bool is_beat_timer_set_ = false;
-  std::vector<instant> notice_timers_; ///< Those that are under way, the soonest last.
+  std::vector<instant> batch_timers_; ///< Those that are under way, the soonest last.
   instant now_{};
   progress_output out_;
   std::uint64_t stale_replies_ = 0;

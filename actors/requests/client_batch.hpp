@@ -20,6 +20,7 @@ struct client_batch {
   bool is_barrier = false;        ///< A read that only this node's applier may answer. Its block is an index request.
   /// A node's own port sends it, within `gather_limits`. So it waits for room, and has a deadline even once committed.
   bool is_of_port = false;
+  bool is_accepted = false; ///< See `port_submission`.
 
   [[nodiscard]] std::size_t bytes() const { return block.payload.size(); }
   [[nodiscard]] bool reads_locally() const {

@@ -165,7 +165,7 @@ void client_requests::handle_forwarded(client_batch batch) {
 // New entries and reads wait for the next flush. So such a step has no output but its refusal.
 template <class Event>
 std::optional<refusal> client_requests::ask_raft(const Event& event) {
-  const auto out = peer_.core.step(event, peer_.now);
+  const auto& out = peer_.core.step(event, peer_.now);
   TROUPE_ASSERT(out.send.empty() && out.writes.empty() && out.facts.empty() && !out.news && !out.commit_advanced
                     && !out.leadership_ended && out.confirmed_reads.empty() && out.failed_reads.empty(),
                 "taking an operation has no other effect");
@@ -254,7 +254,7 @@ void client_requests::note_applied(log_index index, duration took) {
   offer_kept();
 }
 
-void client_requests::handle(const raft_output& out) {
+void client_requests::end_operations(const raft_output& out) {
   if (out.leadership_ended) { // The next leader may commit the entries behind that index, or not.
     refuse(line_.take_behind(*out.leadership_ended),
            TROUPE_MUTANT(uncertain_as_failed) ? refusal::no_leader : refusal::uncertain);
@@ -272,12 +272,17 @@ void client_requests::handle(const raft_output& out) {
     }
   }
   // The next leader can answer failed reads as well. They go in front of what was kept since they came.
+  if (out.failed_reads.empty())
+    return;
   const auto later = static_cast<std::ptrdiff_t>(kept_.size());
   for (const auto& read : out.failed_reads) {
     auto batch = take_read(read.ticket);
     read.why == refusal::no_leader && !batch.who.is_forwarded() ? keep(std::move(batch)) : refuse(batch.who, read.why);
   }
   std::rotate(kept_.begin(), kept_.begin() + later, kept_.end());
+}
+
+void client_requests::follow_leader() {
   // A former leader still answers what it took, if it can.
   if (const leader_term present{peer_.state.leader, peer_.state.term()}; std::exchange(led_by_, present) != present) {
     retries_at_ = {};
@@ -287,7 +292,8 @@ void client_requests::handle(const raft_output& out) {
   }
   if (peer_.state.leader != nobody)
     led_until_ = peer_.now;
-  offer_kept();
+  if (!kept_.empty())
+    offer_kept();
 }
 
 // -- while nobody leads ----------------------------------------------------------------------------------------------

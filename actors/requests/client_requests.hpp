@@ -10,6 +10,8 @@
 #include "messages/forwards.hpp"
 #include "messages/program.hpp"
 
+#include <deque>
+
 namespace troupe {
 
 /// A batch of reads is taken as leader, forwarded as follower, or kept meanwhile. It ends exactly once, and in order.
@@ -29,8 +31,12 @@ public:
   /// Returns the entry that the reply names as committed, if any.
   std::optional<raft_event::committed> handle(forward_reply reply);
   void handle(const link_sighting& seen);
-  /// After each step of Raft: ends reads, and follows a change of leader.
-  void handle(const raft_output& out);
+  /// After each step of Raft: ends reads, and follows a change of leader. That may step Raft, and so overwrite `out`.
+  void handle(const raft_output& out) {
+    if (out.leadership_ended || !out.confirmed_reads.empty() || !out.failed_reads.empty())
+      end_operations(out);
+    follow_leader();
+  }
   void tick();
   /// The leader has spent so long on an evaluation. That time does not count against any deadline.
   void postpone(duration by);
@@ -80,6 +86,8 @@ private:
   [[nodiscard]] std::optional<refusal> take_as_leader(client_batch batch);
   [[nodiscard]] bool has_just_met_full_disk();
   [[nodiscard]] client_batch take_read(std::uint64_t ticket);
+  void end_operations(const raft_output& out);
+  void follow_leader();
   void offer(client_batch batch);
   void keep(client_batch batch);
   void offer_kept();

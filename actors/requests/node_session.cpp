@@ -40,7 +40,7 @@ void node_session::submit(client_batch batch) {
   keeps_ = requests_.keeps_new_batches() || (keeps_ && !open_.empty());
   // A port submits its next batch only after this reply. That batch's deadline must not begin when this one's ends.
   const bool is_accepted = batch.is_of_port && open_.size() < most_waiting_batches;
-  if (is_accepted)
+  if (is_accepted && !batch.is_accepted)
     peer_.emit(client_reply{batch.who});
   open_bytes_ += batch.bytes();
   port_batches_ += batch.is_of_port ? 1 : 0;

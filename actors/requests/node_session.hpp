@@ -5,9 +5,8 @@
 #include "actors/requests/client_requests.hpp"
 #include "actors/requests/retry_rule.hpp"
 #include "actors/requests/session_start.hpp"
+#include "actors/support/fifo.hpp"
 #include "messages/node_sessions.hpp"
-
-#include <deque>
 
 namespace troupe {
 
@@ -64,7 +63,7 @@ private:
     [[nodiscard]] std::uint64_t end() const { return first + who.count; }
     [[nodiscard]] bool is_appended() const { return last.index != log_index{}; }
   };
-  using position = std::deque<open_batch>::iterator;
+  using position = fifo<open_batch>::iterator;
 
   [[nodiscard]] bool is_plain(const open_batch& batch) const { return batch.first < numbered_from_; }
   [[nodiscard]] bool waits_for_leaders() const { return keeps_ || phase_ != session_start::phase::unnumbered; }
@@ -99,7 +98,7 @@ private:
   std::uint64_t next_number_ = 1;
   std::uint64_t numbered_from_ = UINT64_MAX; ///< The batches before this number are plain.
   std::uint64_t run_end_ = 0;                ///< Commands run in order. So the open ones before this number have run.
-  std::deque<open_batch> open_;              ///< In the order of their numbers.
+  fifo<open_batch> open_;                    ///< In the order of their numbers.
   std::size_t open_bytes_ = 0;
   std::size_t port_batches_ = 0;
   std::size_t unsent_ = 0;     ///< How many of them have no copy under way.

@@ -2,11 +2,11 @@
 /// What a leader has accepted and its state machine has not applied yet, in bytes.
 #pragma once
 
+#include "actors/support/fifo.hpp"
 #include "messages/mutant.hpp"
 #include "troupe/types.hpp"
 
 #include <cstddef>
-#include <deque>
 
 namespace troupe {
 
@@ -40,7 +40,7 @@ private:
     std::size_t bytes = 0;
   };
 
-  std::deque<block> blocks_;
+  fifo<block> blocks_;
   std::size_t bytes_ = 0;
 };
 

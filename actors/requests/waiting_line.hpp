@@ -2,10 +2,10 @@
 /// Who awaits answers to which entries of the log.
 #pragma once
 
+#include "actors/support/fifo.hpp"
 #include "troupe/types.hpp"
 
 #include <cstdint>
-#include <deque>
 #include <iterator>
 #include <utility>
 #include <vector>
@@ -80,7 +80,7 @@ public:
   [[nodiscard]] std::vector<Who> take_behind(log_index commit) { return take_overdue(commit, instant::max()); }
 
 private:
-  std::deque<Who> runs_;
+  fifo<Who> runs_;
 };
 
 } // namespace troupe

@@ -1,4 +1,5 @@
 // Part of the seam: what troupe/detail/local_message.hpp needs of the library.
+#include "actors/support/spare_blocks.hpp"
 #include "troupe/compat.hpp"
 
 #ifndef TROUPE_CAF_1
@@ -92,6 +93,14 @@ caf::error single_value<Base>::save(std::size_t, caf::serializer&) const {
 }
 
 template class single_value<caf::type_erased_tuple>;
+
+void* element::operator new(std::size_t bytes) {
+  return spare_blocks::allocate(bytes);
+}
+
+void element::operator delete(void* memory, std::size_t bytes) {
+  spare_blocks::free(memory, bytes);
+}
 
 element::element(caf::strong_actor_ptr&& from, caf::message_id id, forwarding_stack&& next, const value_type& type,
                  void* value)

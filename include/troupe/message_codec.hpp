@@ -49,15 +49,16 @@ struct encoded_message {
   }
 };
 
-[[nodiscard]] encoded_message encode(const request_vote&);
-[[nodiscard]] encoded_message encode(const vote_reply&);
-[[nodiscard]] encoded_message encode(const append_entries&);
-[[nodiscard]] encoded_message encode(const append_reply&);
-[[nodiscard]] encoded_message encode(const install_snapshot&);
-[[nodiscard]] encoded_message encode(const snapshot_reply&);
-[[nodiscard]] encoded_message encode(const timeout_now&);
-[[nodiscard]] encoded_message encode(const forward&);
-[[nodiscard]] encoded_message encode(const forward_reply&);
+/// The result takes over the memory of `spent`, which may be an earlier one.
+[[nodiscard]] encoded_message encode(const request_vote&, encoded_message spent = {});
+[[nodiscard]] encoded_message encode(const vote_reply&, encoded_message spent = {});
+[[nodiscard]] encoded_message encode(const append_entries&, encoded_message spent = {});
+[[nodiscard]] encoded_message encode(const append_reply&, encoded_message spent = {});
+[[nodiscard]] encoded_message encode(const install_snapshot&, encoded_message spent = {});
+[[nodiscard]] encoded_message encode(const snapshot_reply&, encoded_message spent = {});
+[[nodiscard]] encoded_message encode(const timeout_now&, encoded_message spent = {});
+[[nodiscard]] encoded_message encode(const forward&, encoded_message spent = {});
+[[nodiscard]] encoded_message encode(const forward_reply&, encoded_message spent = {});
 
 /// Decodes a message. The caller has verified the checksum of `head`. The batches share `tail` without copying. Returns
 /// nothing if bytes are missing or left over, a field is out of range, or a payload's checksum is wrong. The input's

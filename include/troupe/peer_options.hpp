@@ -24,6 +24,7 @@ struct timing {
   duration election_timeout_max = std::chrono::milliseconds{1000};
   /// The longest a leader delays a new commit index while no other message carries it to a follower.
   /// While commits are further apart than this, it delays none.
+  /// A busy `group_host` delays each for up to a fifth of `heartbeat`, unless this is zero.
   duration commit_notice = std::chrono::milliseconds{10};
   /// A follower whose last answer the quorum did not need gets requests at most this often, in larger batches. When a
   /// needed follower stalls, clients wait up to this much longer, once. Zero: every follower gets everything at once.

@@ -2,10 +2,10 @@
 /// Measures how long committed entries wait for one member's applier.
 #pragma once
 
+#include "actors/support/fifo.hpp"
 #include "troupe/types.hpp"
 
 #include <algorithm>
-#include <deque>
 
 namespace troupe {
 
@@ -49,7 +49,7 @@ private:
     instant at;
   };
 
-  std::deque<mark> marks_;
+  fifo<mark> marks_;
   log_index applied_;
 };
 

@@ -3,8 +3,7 @@
 #pragma once
 
 #include "actors/requests/node_session.hpp"
-
-#include <deque>
+#include "actors/support/fifo.hpp"
 
 namespace troupe {
 
@@ -55,9 +54,9 @@ private:
   instant installed_at_ = instant::min();
   log_index up_to_date_;
   bool is_up_to_date_awaited_ = false;
-  std::deque<portion> backlog_;
+  fifo<portion> backlog_;
   std::size_t backlog_bytes_ = 0;
-  std::deque<log_index> read_indices_; ///< The indices that such reads wait for, in rising order.
+  fifo<log_index> read_indices_; ///< The indices that such reads wait for, in rising order.
   std::uint64_t ticket_ = 0;
   std::optional<std::uint64_t> own_read_;          ///< The ticket of a read for the applier.
   std::map<std::uint64_t, fetch_entries> fetches_; ///< Reads for replicators, by ticket.

@@ -5,8 +5,8 @@
 
 #include "actors/peer/peer_context.hpp"
 #include "actors/peer/policies/evaluation_reporter.hpp"
+#include "actors/support/fifo.hpp"
 
-#include <deque>
 #include <memory>
 #include <string>
 
@@ -41,6 +41,10 @@ public:
   /// The peer's timer has fired `late`. That time does not count, since the applier may have been paused too.
   void tick(duration late);
 
+  /// Returns whether this peer has never evaluated anything, and holds no block. `advance` has nothing to do then.
+  [[nodiscard]] bool is_unused() const {
+    return term_ == term_number{} && (!peer_.core.is_leader() || peer_.core.leadership()->log().held().empty());
+  }
   /// Returns whether the applier has shown no progress for too long, and still works on that request.
   [[nodiscard]] bool is_stuck() const { return is_stuck_; }
   /// Returns whether the applier is evaluating a block. A block that waits in its queue does not count.
@@ -55,16 +59,16 @@ private:
 
   peer_context& peer_;
   std::uint64_t epoch_ = 0;
-  term_number term_;                          ///< The term of the last block that was sent.
-  std::uint64_t number_ = 0;                  ///< That block's `evaluate_entries::number`.
-  std::optional<std::int64_t> open_time_;     ///< That block's log time, until the applier has answered.
-  std::deque<raft_event::evaluated> results_; ///< They wait for room among the uncommitted entries.
-  log_index intent_;                          ///< Evaluation waits until this intent record is committed.
-  log_index awaited_;                         ///< Evaluation waits until this entry is applied.
-  std::shared_ptr<evaluation_watch> watch_;   ///< Of the open block; may be null.
-  std::uint64_t progress_ = 0;                ///< As last seen there.
-  std::string label_;                         ///< The open block's newest label.
-  std::optional<instant> began_at_;           ///< When the block began, or last showed progress.
+  term_number term_;                        ///< The term of the last block that was sent.
+  std::uint64_t number_ = 0;                ///< That block's `evaluate_entries::number`.
+  std::optional<std::int64_t> open_time_;   ///< That block's log time, until the applier has answered.
+  fifo<raft_event::evaluated> results_;     ///< They wait for room among the uncommitted entries.
+  log_index intent_;                        ///< Evaluation waits until this intent record is committed.
+  log_index awaited_;                       ///< Evaluation waits until this entry is applied.
+  std::shared_ptr<evaluation_watch> watch_; ///< Of the open block; may be null.
+  std::uint64_t progress_ = 0;              ///< As last seen there.
+  std::string label_;                       ///< The open block's newest label.
+  std::optional<instant> began_at_;         ///< When the block began, or last showed progress.
   evaluation_reporter reporter_{peer_.state};
   bool is_stuck_ = false;
   bool is_withdrawn_ = false; ///< The open block has entered the log unevaluated, so its result is void.

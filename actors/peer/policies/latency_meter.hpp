@@ -2,10 +2,10 @@
 /// Measures how long a peer's syncs and commits take. No decision of Raft depends on it.
 #pragma once
 
+#include "actors/support/fifo.hpp"
 #include "troupe/client_messages.hpp"
 
 #include <array>
-#include <deque>
 
 namespace troupe {
 
@@ -24,7 +24,7 @@ private:
   std::array<duration, 5> recent_syncs_{}; ///< A ring.
   instant synced_at_{};
   log_index last_;
-  std::deque<std::pair<log_index, instant>> uncommitted_; ///< Each batch's last index, and when it was appended.
+  fifo<std::pair<log_index, instant>> uncommitted_; ///< Each batch's last index, and when it was appended.
 };
 
 } // namespace troupe

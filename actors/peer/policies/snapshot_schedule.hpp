@@ -5,9 +5,8 @@
 #include "actors/peer/peer_context.hpp"
 #include "actors/peer/policies/log_pins.hpp"
 #include "actors/peer/snapshot_policy.hpp"
+#include "actors/support/fifo.hpp"
 #include "actors/support/log_throttle.hpp"
-
-#include <deque>
 
 namespace troupe {
 
@@ -105,8 +104,8 @@ private:
   std::optional<forgetting> allowed_; ///< It waits for followers.
   log_pins pins_{peer_};
   std::optional<take_snapshot> offered_;
-  std::deque<order_snapshot> orders_; ///< They are served one at a time.
-  bool is_for_order_ = false;         ///< The view or snapshot under way is for the first order.
+  fifo<order_snapshot> orders_; ///< They are served one at a time.
+  bool is_for_order_ = false;   ///< The view or snapshot under way is for the first order.
   instant orders_fail_at_{};
   persisted disk_;                           ///< The last report.
   instant is_recent_until_ = instant::min(); ///< Of the last snapshot that this peer wrote.

@@ -70,6 +70,10 @@ public:
           void* value);
   ~element() override;
 
+  /// An event loop reuses the memory of the messages that it has handled.
+  static void* operator new(std::size_t bytes);
+  static void operator delete(void* memory, std::size_t bytes);
+
   caf::type_erased_tuple& content() final;
   [[nodiscard]] const caf::type_erased_tuple& content() const final;
   caf::message move_content_to_message() final;

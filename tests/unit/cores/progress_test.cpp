@@ -442,26 +442,6 @@ TEST_CASE("a rare commit is sent at once, also while later entries are in flight
   r.answers(second, true, 12);
   r.leads(12);
   CHECK(r.sends_one().commit == log_index{12});
-  CHECK_FALSE(r.core().notice_due());
-}
-
-TEST_CASE("frequent commits travel with the next entries, and the last one follows soon") {
-  lone_replicator r{at(4, 10)};
-  r.agrees();
-  const auto notices_for = [&](std::uint64_t index) {
-    r.leads(0, {batch(5, index, {"a"})});
-    r.answers(r.sends_one(), true, index);
-    r.leads(index);
-    r.wait(1ms);
-    return r.sent().size();
-  };
-  std::size_t notices = 0;
-  for (std::uint64_t index = 11; index <= 1000; ++index)
-    notices += notices_for(index);
-  CHECK(notices == 3);
-  r.wait(9ms);
-  CHECK(r.sends_one().commit == log_index{1000});
-  CHECK(notices_for(1001) == 1);
 }
 
 TEST_CASE("a read round goes out at once") {

@@ -24,7 +24,7 @@ inline constexpr std::string_view local_message_names =
     "health_changed health_frame held_due idle_due inbound_links install_snapshot installed_snapshot keep_operations "
     "kill_evaluation leader_news leadership_callback leadership_change let_go level_outcome level_promised "
     "level_report level_state link_down link_due link_refused link_sighting link_traffic link_up links_changed "
-    "load_snapshot log_read look_up lost_message_due lost_request members_committed notice_due notices_due "
+    "load_snapshot log_read look_up lost_message_due lost_request members_committed batch_due notices_due "
     "open_to_peers operations_due order_ended order_snapshot outcome peer_identified peer_news peer_noted peer_state "
     "persist_request persisted piece_fetched piece_read piece_stored raft_event::commit_whole_log "
     "raft_event::time_out read_barrier read_log_request reception_failed recover_log recovered_group release_log "
