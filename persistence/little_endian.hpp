@@ -2,29 +2,27 @@
 /// Fixed-width little-endian fields at known places.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <type_traits>
+#include <cstring>
 
 namespace troupe {
 
 /// Writes the bytes of an integer, lowest first.
 template <class Integer>
 void put_le(char* at, Integer value) {
-  const auto bits = static_cast<std::make_unsigned_t<Integer>>(value);
-  for (std::size_t i = 0; i < sizeof(Integer); ++i)
-    at[i] = static_cast<char>(static_cast<unsigned char>(bits >> (8 * i)));
+  if constexpr (std::endian::native == std::endian::big)
+    value = std::byteswap(value);
+  std::memcpy(at, &value, sizeof value);
 }
 
 /// Reads what `put_le` wrote.
 template <class Integer>
 [[nodiscard]] Integer get_le(const char* at) {
-  using bits = std::make_unsigned_t<Integer>;
-  bits value = 0;
-  for (std::size_t i = 0; i < sizeof(Integer); ++i)
-    value =
-        static_cast<bits>(value | static_cast<bits>(static_cast<bits>(static_cast<unsigned char>(at[i])) << (8 * i)));
-  return static_cast<Integer>(value);
+  Integer value{};
+  std::memcpy(&value, at, sizeof value);
+  return std::endian::native == std::endian::big ? std::byteswap(value) : value;
 }
 
 } // namespace troupe

@@ -99,6 +99,12 @@ void peer_core::pass_on(leader_news& news) {
   }
 }
 
+bool peer_core::is_only_passed_on() const {
+  const auto& actions = peer_.out.actions;
+  const auto* passed = actions.size() == 1 ? std::get_if<to_replicator>(actions.data()) : nullptr;
+  return passed != nullptr && std::holds_alternative<append_reply>(passed->message);
+}
+
 // A timer cannot be cancelled. A sooner one gets a new epoch, and a later one is set when the present one fires.
 peer_output peer_core::finish_step() {
   if (session_.can_number() && session_start_.present() != session_start::phase::numbered)

@@ -80,6 +80,9 @@ public:
       run_raft(raft_event::paused{std::exchange(new_pause_, {})});
     if (is_for_this_peer(event))
       handle(std::move(event));
+    if constexpr (std::is_same_v<std::remove_const_t<Event>, append_reply>)
+      if (is_only_passed_on())
+        return std::exchange(peer_.out, {});
     return finish_step();
   }
 
@@ -233,6 +236,8 @@ private:
   [[nodiscard]] const level_state& levels() const { return levels_.state(); }
   [[nodiscard]] const char* role_name() const;
   [[nodiscard]] bool lacks_room(instant now) const;
+  /// Returns whether the step has only passed a reply to its replicator. Such a step changes no policy's input.
+  [[nodiscard]] bool is_only_passed_on() const;
   [[nodiscard]] peer_output finish_step();
   [[nodiscard]] timer_slack slack_of_timer(duration after) const;
   void match_replicators();

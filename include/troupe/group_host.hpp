@@ -26,6 +26,7 @@ namespace troupe {
 /// A `node_config` whose defaults suit many groups. Its `options` hold for each group.
 /// Heartbeats come every 0.5 s, or 1 s when idle. Elections begin after 2.5 to 5 s, and `client_deadline` is 10 s.
 /// A group keeps 128 KiB of its log in memory, and takes a snapshot after 1 MiB.
+/// The limits on waiting bytes also give the host's own bounds for all groups together; the manual lists them.
 struct group_host_config : node_config {
   group_host_config();
 
@@ -60,7 +61,8 @@ public:
   [[nodiscard]] group_result create(const group_spec& spec);
   /// Returns the group of that name. The result is `not_done` if there is none.
   [[nodiscard]] group_result find(const std::string& name);
-  /// Deletes a group and its data, also one that has no majority. It is `done` for a group that is deleted already.
+  /// Deletes a group, also one that has no majority. It is `done` for a group that is deleted already.
+  /// Its snapshots go at once. Its entries stay on the disk until their segments of the shared log are deleted.
   /// A host that is away deletes its replica when it returns. Until then a majority of such hosts may serve on.
   [[nodiscard]] group_result remove(group_id id);
 
@@ -70,6 +72,7 @@ public:
   [[nodiscard]] change_result change_members(const member_change& change);
   /// Hands over the catalog and each group that this host leads, unless it is that group's only voter.
   /// The result is `done` once all have new leaders. Otherwise it names one that has none.
+  /// The others then prefer another host as a leader, until this one restarts or a minute has passed.
   [[nodiscard]] change_result transfer();
 
   /// Returns the state of this host's peer of the catalog. Its `groups` count the others.

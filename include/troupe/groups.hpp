@@ -47,6 +47,8 @@ struct group_arrived {
 };
 
 /// This host no longer runs the group. The program should destroy what it has made for it.
+/// The message comes once the replica's code has returned, so that destructor does not wait for a command.
+/// A new group of the same name may arrive first. So a program keeps its replicas by `id`.
 struct group_left {
   enum class reason : std::uint8_t {
     deleted, ///< The group is gone, and so are its data here.

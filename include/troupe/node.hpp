@@ -136,6 +136,7 @@ struct node_config {
   feature_level max_feature_level = 0;
   /// Holds the cluster back at this program version and at its feature level, so that hosts can still return to that
   /// version's program. One host with it is enough. By default the cluster switches once all members know a version.
+  /// On a `group_host` it holds every group, also while this host is away, until it starts without it or is removed.
   program_version max_program_version = 65'535;
   /// Serves metrics, probes, the status, the live view and operators. Set it to `serve_http(...)` of http.hpp.
   observer_maker http = {};

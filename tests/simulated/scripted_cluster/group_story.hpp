@@ -89,6 +89,7 @@ public:
     options_.client_deadline = std::chrono::seconds{2};
     if (seed % 2 == 0) // The groups then often wait for room in their host's budgets.
       options_.limits.in_flight_bytes = options_.limits.request_bytes = options_.limits.snapshot_piece_bytes = 256;
+    runtime_.are_loops_busy = seed % 3 == 0; // Commit notices then wait for entries.
     for (const auto id : ids_)
       add_host(id);
     watch_frames();

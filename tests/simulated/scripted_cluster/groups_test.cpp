@@ -107,6 +107,23 @@ TEST_CASE("A host that has handed over begins no new group") {
   CHECK(story.counts_at(peer_id{1}).led <= 5); // A founder that is late to make a group leaves it to an election.
 }
 
+// Each round gives every group one command at host 1, which forwards two thirds. Heartbeats count too.
+TEST_CASE("A command among many groups takes no more actor messages than it needs, and fewer on busy hosts") {
+  const auto messages_per_command = [](bool is_busy) {
+    group_story story{1, 30};
+    story.create_all();
+    story.runtime().are_loops_busy = is_busy;
+    const auto before = story.runtime().steps();
+    for (int round = 0; round < 40; ++round) {
+      story.submit_to_all(peer_id{1});
+      story.sleep(15ms);
+    }
+    return (story.runtime().steps() - before) / (40 * 30);
+  };
+  CHECK(messages_per_command(false) <= 1);
+  CHECK(messages_per_command(true) <= 1);
+}
+
 TEST_CASE("Groups without a majority keep no other group from its election") {
   groups::campaign_pacer pacer;
   for (std::uint32_t group = 1; group <= 200; ++group)
