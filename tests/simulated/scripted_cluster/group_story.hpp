@@ -377,14 +377,17 @@ private:
 
   void open(peer_id id, group_id group) {
     auto& checker = *groups_.at(group).checker;
-    const auto machine = std::make_shared<numbers_machine>(at(id).version, [this, &checker, id](const command& m) {
+    // The story does not wait for a stopped replica's last commands. So each machine has its own order.
+    const auto on_command = [this, &checker, id, group, last = log_index{}](const command& m) mutable {
+      expect(std::exchange(last, m.index) < m.index, name_of(group, id) + " gets entry " + text(m.index) + " twice");
+      checker.service_begins(id);
       checker.delivers(id, m.index, m.term, m.content);
       runtime_.spend(command_cost_);
-    });
+    };
+    const auto machine = std::make_shared<numbers_machine>(at(id).version, on_command);
     const bool has_service = groups_.at(group).has_service;
     const auto supported = with_version(groups::first_host_level, at(id).version);
     const auto promised = groups::promise_for(kind, host_list::read(at(id).disk->files(), "data").promises);
-    checker.service_begins(id);
     const auto program = has_service
         ? groups::open_group{group, options_, nullptr, 1, spawn_service(id, group, machine)}
         : groups::open_group{group, options_, machine, supported};
