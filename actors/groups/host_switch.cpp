@@ -29,9 +29,11 @@ class host_switch final : public group_switch<caf::event_based_actor, switched_r
   }
 
 public:
-  host_switch(caf::actor_config& config, peer_id self, const peer_options& options, std::shared_ptr<host_state> shared)
+  host_switch(caf::actor_config& config, peer_id self, const peer_options& options, std::shared_ptr<host_state> shared,
+              group_counts at_start)
       : group_switch{config}, self_{self}, shared_{std::move(shared)},
         heartbeat_{options.times.heartbeat}, deadline_{options.client_deadline} {
+    list_.counts = std::move(at_start);
     drain_mailbox_in_each_turn();
   }
 
@@ -425,7 +427,13 @@ private:
 } // namespace
 
 caf::actor spawn_host_switch(caf::actor_system& system, const host_parts& parts) {
-  return spawn_at<host_switch, caf::actor>(system, parts.where.peer, parts.self, parts.options, parts.shared);
+  // The state may be asked for before the keeper's first report. It must not show a host without replicas then.
+  const auto& listed = parts.list->content().replicas;
+  replica_census census{parts.self};
+  for (const auto group : listed | std::views::keys)
+    census.note_replica(group, true);
+  return spawn_at<host_switch, caf::actor>(system, parts.where.peer, parts.self, parts.options, parts.shared,
+                                           census.count({}, listed));
 }
 
 } // namespace troupe::groups

@@ -24,8 +24,8 @@ struct wall_reading {
 class host_state {
 public:
   host_state(const bounds& limits, const gather_limits& gather)
-      : unanswered{budget_of(2, gather.unanswered_bytes)},
-        uncommitted{budget_of(2, std::max(gather.unanswered_bytes, limits.uncommitted_bytes))},
+      : unanswered{budget_of(2, std::max(least_bytes, gather.unanswered_bytes))},
+        uncommitted{budget_of(2, std::max({least_bytes, gather.unanswered_bytes, limits.uncommitted_bytes}))},
         unwritten{std::make_shared<host_budget>(*uncommitted)}, unapplied{budget_of(8, limits.apply_backlog_bytes)},
         in_flight_bytes_{limits.in_flight_bytes} {}
 
@@ -52,6 +52,9 @@ public:
   }
 
 private:
+  /// For the budgets that refuse. A program may lower each group's limits just because it has many groups.
+  static constexpr std::size_t least_bytes = gather_limits{}.unanswered_bytes;
+
   [[nodiscard]] static std::shared_ptr<host_budget> budget_of(std::size_t times, std::size_t bytes) {
     return std::make_shared<host_budget>(times * std::min(bytes, SIZE_MAX / 16));
   }

@@ -70,6 +70,7 @@ void raft::handle_always(raft_event::begin) {
 void raft::handle_always(raft_event::stop) {
   phase_ = phase::stopped;
   peer_.uncommitted.set(0);
+  peer_.unwritten.set(0);
   become({next_role::follower});
 }
 

@@ -184,6 +184,17 @@ public:
     await_leaders(std::chrono::seconds{10});
   }
 
+  /// Restarts a host whose keeper does not get to run.
+  group_counts counts_at_start(peer_id id) {
+    kill(id);
+    start(id);
+    const auto keeper = caf::actor_cast<caf::strong_actor_ptr>(at(id).keeper);
+    runtime_.hold(keeper);
+    const auto counts = counts_at(id);
+    runtime_.release(keeper);
+    return counts;
+  }
+
   void submit_to_all(peer_id id) {
     for (const auto& [group, each] : at(id).made)
       submit(id, group);

@@ -85,6 +85,12 @@ TEST_CASE("Groups count as degraded while a host is dead, and as lagging until i
   CHECK(story.counts_at(peer_id{3}).lagging.count + story.counts_at(peer_id{1}).degraded.count == 0);
 }
 
+TEST_CASE("A restarted host counts its replicas as stopped from its first moment on") {
+  group_story story{1, 30};
+  story.create_all();
+  CHECK(story.counts_at_start(peer_id{3}).stopped.count == 30);
+}
+
 TEST_CASE("A rolling restart spreads the leaders, and a host that has handed over gets none until it restarts") {
   group_story story{1, 90};
   story.create_all();

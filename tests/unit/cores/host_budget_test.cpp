@@ -190,4 +190,29 @@ TEST_CASE("Without room at its host, a group takes no entries, and still replies
   }
 }
 
+TEST_CASE("A stopped peer gives back what it holds of its host's budgets") {
+  const auto host = std::make_shared<host_state>(bounds{}, gather_limits{});
+  lone_peer peer{1, 3, {}, {}, group_id{1}};
+  peer.core().join_host(host);
+  peer.becomes_leader();
+  REQUIRE(peer.proposes(std::string(mib, 'x')).first);
+  static_cast<void>(peer.core().step(raft_event::stop{}, peer.now()));
+  CHECK(host->uncommitted->used_bytes() + host->unwritten->used_bytes() == 0);
+  peer.core().leave_host();
+}
+
+TEST_CASE("Low limits for each group do not make a host refuse what its groups may hold") {
+  const host_state host{{.uncommitted_bytes = mib}, {.unanswered_bytes = mib}};
+  for (const auto& budget : {host.unanswered, host.uncommitted, host.unwritten}) {
+    std::array<budget_share, 100> groups;
+    for (auto& each : groups) {
+      each.join(budget);
+      CHECK(each.has_room(mib));
+      each.set(mib);
+    }
+    for (auto& each : groups)
+      each.leave();
+  }
+}
+
 } // namespace host_budget_test
