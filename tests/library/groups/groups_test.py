@@ -52,7 +52,7 @@ class Hosts(Cluster):
         self.assertEqual(one(f"make {number} sum sum"), "made")
         self.assertIn("is made already", one(f"make {number} sum sum"))
         self.assertEqual(one("at sum add 1"), "8")
-        self.assertEqual(one("stop"), "0 0 0 0")
+        self.assertEqual(one("stop"), "0 0 0 0 0 0")
         self.assertIn("has stopped", one("create sum other 123") + one(f"make {number} sum sum"))
         for each in one, two, three:
             each.child.stdin.close()
