@@ -386,6 +386,16 @@ private:
     return service;
   }
 
+  static bool is_made_already(const groups::group_opened& opened) {
+    try {
+      if (opened.failure)
+        std::rethrow_exception(opened.failure);
+    } catch (const std::exception& failure) {
+      return std::string_view{failure.what()}.contains("is made already");
+    }
+    return false;
+  }
+
   void open(peer_id id, group_id group) {
     auto& checker = *groups_.at(group).checker;
     // The story does not wait for a stopped replica's last commands. So each machine has its own order.
@@ -404,7 +414,12 @@ private:
         : groups::open_group{group, options_, machine, supported};
     ask<groups::group_opened>(
         at(id).keeper, program, [=, this, life = at(id).life](const groups::group_opened& opened) {
-          if (!opened.peer || !node_of(id).alive() || at(id).life != life)
+          if (!node_of(id).alive() || at(id).life != life)
+            return;
+          // A program's destructor would wait for the former peer, which may be in a slow command.
+          if (is_made_already(opened) && !at(id).made.contains(group))
+            later(id, std::chrono::milliseconds{300}, [this, id, group] { open(id, group); });
+          if (!opened.peer)
             return;
           expect(has_service || covers(supported, promised),
                  name_of(group, id) + " runs an older version than its host has promised");
