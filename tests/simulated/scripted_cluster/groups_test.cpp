@@ -38,6 +38,10 @@ TEST_CASE("Groups that hosts make, move and delete under faults lose nothing, an
              > 0));
 }
 
+TEST_CASE("A new member that is behind, and knows no voter yet, outlives its leader's death") {
+  CHECK_NOTHROW(group_story{920'044}.play());
+}
+
 TEST_CASE("All groups of a host find leaders after a start and after a death, and few campaign at once") {
   group_story story{1, 450};
   const auto most = story.play_elections();
