@@ -37,7 +37,7 @@ inline constexpr std::array known_seeds{
     known_seed{mutant::V5, 12},  known_seed{mutant::V6, 5},       known_seed{mutant::V7, 4},
     known_seed{mutant::V10, 5},  known_seed{mutant::V13, 7},      known_seed{mutant::V14, 4},
     known_seed{mutant::V15, 2},  known_seed{mutant::K1, 2},       known_seed{mutant::K13, 5},
-    known_seed{mutant::H1, 2},   known_seed{mutant::H3, 152},     known_seed{mutant::H4, 3},
+    known_seed{mutant::H1, 2},   known_seed{mutant::H3, 104},     known_seed{mutant::H4, 3},
     known_seed{mutant::H5, 3},   known_seed{mutant::H6, 3},       known_seed{mutant::H9, 2},
     known_seed{mutant::H10, 7},  known_seed{mutant::H11, 2},      known_seed{mutant::H14, 2},
     known_seed{mutant::H15, 2},  known_seed{mutant::H16, 2},      known_seed{mutant::H18, 13},
