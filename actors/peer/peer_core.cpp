@@ -93,7 +93,7 @@ void peer_core::pass_on(leader_news& news) {
   const auto confirmed_at = raft_.leadership()->confirmed_at(peer_.now);
   auto left = raft_.leadership()->followers().size();
   for (const auto& [id, one] : raft_.leadership()->followers()) {
-    news.spare = one.spare;
+    news.spare = one.spare; // NOLINT(bugprone-use-after-move): only the last follower gets the original.
     news.times = one.clock.times(confirmed_at);
     peer_.emit(--left > 0 ? to_replicator{id, news} : to_replicator{id, std::move(news)});
   }

@@ -42,6 +42,7 @@ TEST_CASE("Timers fire between the actors of users, however many are busy, and t
       return caf::actor_cast<caf::actor>(spawn_at_place<ticker>(place, is_of_user, std::move(act)));
     };
     auto left = std::make_shared<int>(2 * users);
+    all.reserve(static_cast<std::size_t>(users));
     for (int user = 0; user < users; ++user)
       all.push_back(add(true, [&order, left, user, runs = 0](ticker&) mutable {
         std::this_thread::sleep_for(7ms);

@@ -129,7 +129,7 @@ TEST_CASE("A command among many groups takes no more actor messages than it need
       story.submit_to_all(peer_id{1});
       story.sleep(15ms);
     }
-    return (story.runtime().steps() - before) / (40 * 30);
+    return (story.runtime().steps() - before) / 40 / 30;
   };
   CHECK(messages_per_command(false) <= 55);
   CHECK(messages_per_command(true) <= 50);
