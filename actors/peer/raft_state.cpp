@@ -62,7 +62,8 @@ bool raft_state::should_defer_election() const {
   if (!is_behind || now >= timer.deadline() + times.election_timeout_max)
     return false;
   // A new member knows no voter until its log has a configuration.
-  const bool is_only_voter = members().is_voter(self) && is_quorum(members(), [this](peer_id id) { return id == self; });
+  const bool is_only_voter =
+      members().is_voter(self) && is_quorum(members(), [this](peer_id id) { return id == self; });
   return !is_only_voter;
 }
 
