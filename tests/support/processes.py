@@ -55,6 +55,7 @@ class Process:
         case.processes.append(self)
 
     def start(self):
+        self.unread = bytearray()
         with open(self.log, "ab") as log:
             source, sink = (subprocess.PIPE, subprocess.PIPE) if self.replies else (subprocess.DEVNULL, log)
             self.child = subprocess.Popen(self.arguments, stdin=source, stdout=sink, stderr=log, bufsize=0,
@@ -86,12 +87,16 @@ class Process:
     def has_reply(self, patience=0):
         poller = select.poll()
         poller.register(self.child.stdout)
-        return bool(poller.poll(1000 * patience))
+        return bool(self.unread or poller.poll(1000 * patience))
 
     def read_line(self):
         """The line lacks its end if the process has ended."""
         assert self.has_reply(PATIENCE), "there is no reply"
-        return self.child.stdout.readline().decode()
+        # The pipe has no buffer, so that `poll` sees all. Its `readline` would take a system call for each byte.
+        while b"\n" not in self.unread and (more := self.child.stdout.read(1 << 16)):
+            self.unread += more
+        line, end, self.unread = self.unread.partition(b"\n")
+        return (line + end).decode()
 
     def reply(self):
         line = self.read_line().strip()
