@@ -76,14 +76,21 @@ group_host_config::group_host_config() : node_config{} {
   options.snapshots.log_bytes = std::size_t{1} << 20;
 }
 
-group_host_config group_host_config::of(std::uint64_t id, std::string directory,
-                                        const std::vector<std::string>& addresses) {
-  auto plain = node_config::of(id, std::move(directory), addresses);
+static group_host_config with_members_of(node_config plain) {
   group_host_config config;
   config.id = plain.id;
   config.peers = std::move(plain.peers);
   config.data_directory = std::move(plain.data_directory);
   return config;
+}
+
+group_host_config group_host_config::of(int argc, const char* const* argv) {
+  return with_members_of(node_config::of(argc, argv));
+}
+
+group_host_config group_host_config::of(std::uint64_t id, std::string directory,
+                                        const std::vector<std::string>& addresses) {
+  return with_members_of(node_config::of(id, std::move(directory), addresses));
 }
 
 /// Members end in the reverse order: first the node, last what its actors use.

@@ -171,6 +171,15 @@ void require_setting(bool holds, const std::string& words) {
     throw std::invalid_argument{"node_config: " + words};
 }
 
+node_config node_config::of(int argc, const char* const* argv) {
+  for (int id = 1; id <= argc - 3; ++id)
+    if (argv[1] == std::to_string(id))
+      return of(static_cast<std::uint64_t>(id), argv[2], {argv + 3, argv + argc});
+  const auto program = std::filesystem::path{argc > 0 ? argv[0] : "program"}.filename().string();
+  throw std::invalid_argument{"usage: " + program
+                              + " ID DIR ADDRESS-OF-1 [ADDRESS-OF-2 ...], where ID is the number of one address"};
+}
+
 node_config node_config::of(std::uint64_t id, std::string directory, const std::vector<std::string>& addresses) {
   node_config config{.id = peer_id{id}, .peers = {}, .data_directory = std::move(directory)};
   for (const auto& address : addresses)

@@ -1,6 +1,7 @@
 #include "actors/shard_extension.hpp"
 
 #include "actors/records/layout_file.hpp"
+#include "actors/records/names_file.hpp"
 #include "persistence/replica_directory.hpp"
 
 #include <optional>
@@ -33,6 +34,7 @@ public:
     check_and_record_layouts(files, directory + "/shard-layout", *shard, used,
                              setup_.factory->highest_program_version());
     record_message_layouts(files, directory + "/shard-message-layout", *shard);
+    record_field_names(files, directory + "/shard-field-names", *shard);
     replicas_->open_all();
   }
 

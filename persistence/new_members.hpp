@@ -61,7 +61,7 @@ void found_on_snapshot(file_system& files, const std::map<peer_id, std::string>&
 namespace drafting {
 
 /// The files of a data directory that describe its program. A recovery copies them.
-inline constexpr std::array program_records{"/interface", "/layout", "/message-layout"};
+inline constexpr std::array program_records{"/interface", "/layout", "/message-layout", "/field-names"};
 
 /// Returns where a member's identity lies until its data are complete. No node starts without an identity.
 [[nodiscard]] std::string draft_in(const std::string& directory);

@@ -82,6 +82,10 @@ void member_audit::judge(const std::type_info& type, std::size_t members, member
     }
   }
   trial_ = 0;
+  if (tally.has_copy())
+    throw std::invalid_argument{std::string{lost_field{type}.what()}
+                                + ". If the temporary is a constant or a derived value, name the members that are not "
+                                  "stored: `troupe::omit(f, x.member);`. That changes no bytes"};
   throw std::invalid_argument{
       "the inspect of " + name_in_source(type) + " passes only " + std::to_string(*passed) + " of its "
       + std::to_string(members)

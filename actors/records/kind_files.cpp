@@ -2,6 +2,7 @@
 
 #include "actors/records/interface_file.hpp"
 #include "actors/records/layout_file.hpp"
+#include "actors/records/names_file.hpp"
 #include "persistence/errors.hpp"
 
 #include <stdexcept>
@@ -21,6 +22,7 @@ void kind_files::operator()(const std::string& kind, const state_machine* machin
                              + "program that ran last was the wrong one, delete " + path + "/interface"};
   if (machine != nullptr) {
     check_message_layouts(files_, path + "/message-layout", *machine, used);
+    check_field_names(files_, path + "/field-names", *machine, used);
     check_new_fields(files_, path + "/layout", *machine, used);
   }
   // As at a node, a full disk records nothing, and stops nothing.
@@ -29,6 +31,7 @@ void kind_files::operator()(const std::string& kind, const state_machine* machin
   if (machine != nullptr) {
     check_and_record_layouts(files_, path + "/layout", *machine, used, machine->highest_program_version());
     record_message_layouts(files_, path + "/message-layout", *machine);
+    record_field_names(files_, path + "/field-names", *machine);
   }
   record_interface(files_, path, program);
   checked_.insert(key);

@@ -157,7 +157,9 @@ void add_group_problems(std::vector<cluster_problem>& problems, const group_coun
       {"group_lagging", host, " of " + std::to_string(groups.running) + " groups have not caught up yet" + at,
        "stop no other host meanwhile; if that lasts, check this host's disk and its links"});
   add(groups.hanging,
-      {"group_hanging", host, " replicas hang in their state machine or service" + at,
+      {"group_hanging", host,
+       (groups.hanging.count == 1 ? " replica hangs in its" : " replicas hang in their")
+           + (" state machine or service" + at),
        "only a restart ends that code; if a command hangs again then, mend the program, or remove that group"});
 }
 

@@ -6,7 +6,6 @@ struct counter {
   using messages = troupe::tags<troupe::tag<"add", int>, troupe::tag<"get", caf::get_atom>>;
   int handle(int amount) { return value += amount; }
   int handle(caf::get_atom) const { return value; }
-  friend auto inspect(auto& f, counter& x) { return f(x.value); }
   int value = 0;
 };
 

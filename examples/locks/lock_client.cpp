@@ -4,6 +4,7 @@
 #include <troupe/connect.hpp>
 
 #include <iostream>
+#include <print>
 #include <sstream>
 
 int main(int argc, char** argv) try {
@@ -18,27 +19,27 @@ int main(int argc, char** argv) try {
   const caf::scoped_actor self{system}; // The service monitors it, so it lives as long as its locks.
   const auto call = [&](const auto& request, const auto& then) {
     self->request(locks, caf::infinite, request).receive(then, [&](const caf::error& error) {
-      if (troupe::compat::category_of(error) == lock_is_held)
-        std::cout << "held by " << error.context().get_as<std::string>(0);
+      if (troupe::category_of(error) == lock_is_held)
+        std::println("held by {}", error.context().get_as<std::string>(0));
       else
-        std::cout << "failed: " << troupe::compat::render(system, error);
+        std::println("failed: {}", troupe::render(system, error));
     });
   };
-  for (std::string line; std::getline(std::cin, line); std::cout << std::endl) {
+  for (std::string line; std::getline(std::cin, line);) {
     std::istringstream words{line};
     std::string verb;
     std::string name;
     words >> verb >> name;
     if (std::uint32_t lease_ms = 0; verb == "acquire" && words >> lease_ms)
-      call(acquire{name, argv[1], lease_ms}, [](std::uint64_t token) { std::cout << "token " << token; });
+      call(acquire{name, argv[1], lease_ms}, [](std::uint64_t token) { std::println("token {}", token); });
     else if (std::uint64_t token = 0; verb == "release" && words >> token)
-      call(release{name, token}, [] { std::cout << "released"; });
+      call(release{name, token}, [] { std::println("released"); });
     else if (verb == "holder")
-      call(holder{name}, [](const std::string& owner) { std::cout << (owner.empty() ? "nobody" : owner); });
+      call(holder{name}, [](const std::string& owner) { std::println("{}", owner.empty() ? "nobody" : owner); });
     else
-      std::cout << "commands: acquire NAME MILLISECONDS, release NAME TOKEN, holder NAME";
+      std::println("commands: acquire NAME MILLISECONDS, release NAME TOKEN, holder NAME");
   }
 } catch (const std::exception& failure) {
-  std::cerr << failure.what() << '\n';
+  std::println(stderr, "{}", failure.what());
   return 2;
 }

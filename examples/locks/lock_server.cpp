@@ -5,14 +5,16 @@
 #include <troupe/http.hpp>
 #include <troupe/logging.hpp>
 
+#include <charconv>
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
+#include <print>
 #include <vector>
 
 constexpr auto print_ended_lease = [](std::uint64_t id, const lease_ended& m) {
-  std::printf("effect %s: the lease of %s on %s has ended\n", std::to_string(id).c_str(), m.owner.c_str(),
-              m.name.c_str());
+  std::println("effect {}: the lease of {} on {} has ended", id, m.owner, m.name);
 };
 
 #ifdef LOCKS_VERSION_1
@@ -26,8 +28,7 @@ using locks = locks_2;
 
 troupe::effect_receiver_of<locks>::behavior_type print_effects() {
   return {print_ended_lease, [](std::uint64_t id, const holder_exited& m) {
-            std::printf("effect %s: %s has exited in its lease %s on %s\n", std::to_string(id).c_str(), m.owner.c_str(),
-                        std::to_string(m.leases).c_str(), m.name.c_str());
+            std::println("effect {}: {} has exited in its lease {} on {}", id, m.owner, m.leases, m.name);
           }};
 }
 #endif
@@ -37,12 +38,6 @@ using words = std::vector<std::string>;
 std::string variable(const char* name) {
   const auto* value = std::getenv(name);
   return value != nullptr ? value : "";
-}
-
-troupe::peer_id parse_id(const std::string& word) {
-  if (word.empty() || word.size() > 18 || word.find_first_not_of("0123456789") != std::string::npos)
-    throw std::runtime_error{'"' + word + "\" is no node's id"};
-  return troupe::peer_id{std::stoull(word)};
 }
 
 /// Sets TLS and the HTTP port, and admits the clients and the operators.
@@ -64,9 +59,9 @@ void secure(troupe::node_config& config) {
     try {
       ::sigwait(&signals, &number);
       node.reload_certificates();
-      std::puts("certificates reloaded");
+      std::println("certificates reloaded");
     } catch (const troupe::tls_error& error) {
-      std::fprintf(stderr, "lock_server: %s\n", error.what());
+      std::println(stderr, "lock_server: {}", error.what());
     }
 }
 
@@ -75,25 +70,21 @@ int restore(const std::string& file, const words& directories) {
   for (const auto& each : directories)
     members.emplace(troupe::peer_id{members.size() + 1}, each);
   const auto index = troupe::replicated<locks>::restore(file, members, "locks");
-  std::printf("restored up to entry %s\n", std::to_string(index.value()).c_str());
+  std::println("restored up to entry {}", index.value());
   return 0;
 }
 
 int main(int argc, char** argv) try {
   if (argc > 3 && std::string_view{argv[1]} == "restore")
     return restore(argv[2], words(argv + 3, argv + argc));
-  if (argc < 6) {
-    std::fputs("usage: lock_server ID DIR CLIENT-HOST CLIENT-PORT ADDRESS-OF-1 [ADDRESS-OF-2 ...]\n"
-               "       lock_server restore FILE DIR-OF-1 [DIR-OF-2 ...]\n",
-               stderr);
+  unsigned id = 0;
+  if (argc < 6 || *std::from_chars(argv[1], argv[1] + std::strlen(argv[1]), id).ptr != '\0' || id == 0) {
+    std::println(stderr, "usage: lock_server ID DIR CLIENT-HOST CLIENT-PORT ADDRESS-OF-1 [ADDRESS-OF-2 ...]");
+    std::println(stderr, "       lock_server restore FILE DIR-OF-1 [DIR-OF-2 ...]");
     return 2;
   }
   std::setvbuf(stdout, nullptr, _IOLBF, 0);
-  troupe::node_config config;
-  config.id = parse_id(argv[1]);
-  config.data_directory = argv[2];
-  for (int i = 5; i < argc; ++i)
-    config.peers[troupe::peer_id(i - 4)] = argv[i];
+  auto config = troupe::node_config::of(id, argv[2], {argv + 5, argv + argc});
   config.cluster = "locks";
   config.clients.listen = std::string{argv[3]} + ':' + argv[4];
   config.segment_bytes = std::size_t{1} << 20;
@@ -118,10 +109,10 @@ int main(int argc, char** argv) try {
   replica.deliver_effects(system.spawn(print_effects));
   replica.watch_leadership([](const troupe::leadership_change& now) {
     if (now.leader != troupe::nobody)
-      std::printf("node %s leads\n", std::to_string(now.leader.value()).c_str());
+      std::println("node {} leads", now.leader.value());
   });
   reload_at(hangup, replica);
 } catch (const std::exception& error) {
-  std::fprintf(stderr, "lock_server: %s\n", error.what());
+  std::println(stderr, "lock_server: {}", error.what());
   return 1;
 }

@@ -27,7 +27,7 @@ struct locks_1 {
     const auto next_token = std::max(last_token, with.id_floor()) + 1; // It rises across a restore, too.
     const auto [found, is_new] = held.try_emplace(m.name, lock{m.owner, next_token});
     if (found->second.owner != m.owner)
-      return troupe::compat::make_error(1, lock_is_held, found->second.owner);
+      return troupe::make_error(1, lock_is_held, found->second.owner);
     if (is_new)
       last_token = next_token;
     with.set_timer(m.name, std::chrono::milliseconds{m.lease_ms}, expire{m.name});
@@ -51,13 +51,3 @@ struct locks_1 {
   std::map<std::string, lock> held;
   std::uint64_t last_token = 0;
 };
-
-auto inspect(auto& f, locks_1::lock& x) {
-  return f(x.owner, x.token);
-}
-auto inspect(auto& f, locks_1::expire& x) {
-  return f(x.name);
-}
-auto inspect(auto& f, locks_1& x) {
-  return f(x.held, x.last_token);
-}

@@ -9,12 +9,8 @@ struct holder_exited {
   std::string owner;
   std::uint64_t leases = 0;
 };
-auto inspect(auto& f, holder_exited& x) {
-  return troupe::compat::fields(f, x, x.name, x.owner, x.leases);
-}
-CAF_BEGIN_TYPE_ID_BLOCK(locks_2, id_block::locks::end)
-CAF_ADD_TYPE_ID(locks_2, (holder_exited))
-CAF_END_TYPE_ID_BLOCK(locks_2)
+
+TROUPE_MESSAGES_FROM(locks_2, caf::id_block::locks::end, holder_exited)
 
 struct locks_2 {
   struct lock {
@@ -39,7 +35,7 @@ struct locks_2 {
 
   caf::expected<std::uint64_t> handle(const acquire& m, context& with) {
     if (const auto found = held.find(m.name); found != held.end() && found->second.owner != m.owner)
-      return troupe::compat::make_error(1, lock_is_held, found->second.owner);
+      return troupe::make_error(1, lock_is_held, found->second.owner);
     const std::chrono::milliseconds lease{m.lease_ms};
     if (auto refused = with.monitor(m.name, lease))
       return refused;
@@ -81,10 +77,3 @@ struct locks_2 {
   std::map<std::string, lock> held;
   std::uint64_t last_token = 0;
 };
-
-auto inspect(auto& f, locks_2::lock& x) {
-  return f(x.owner, x.token, x.leases);
-}
-auto inspect(auto& f, locks_2& x) {
-  return f(x.held, x.last_token);
-}

@@ -1,7 +1,7 @@
 // What the lock service and its clients share.
 #pragma once
 
-#include <troupe/compat.hpp>
+#include <troupe/messages.hpp>
 #include <troupe/tls.hpp>
 
 #include <cstdint>
@@ -33,25 +33,7 @@ struct lease_ended {
   std::string owner;
 };
 
-auto inspect(auto& f, acquire& x) {
-  return troupe::compat::fields(f, x, x.name, x.owner, x.lease_ms);
-}
-auto inspect(auto& f, release& x) {
-  return troupe::compat::fields(f, x, x.name, x.token);
-}
-auto inspect(auto& f, holder& x) {
-  return troupe::compat::fields(f, x, x.name);
-}
-auto inspect(auto& f, lease_ended& x) {
-  return troupe::compat::fields(f, x, x.name, x.owner);
-}
-
-CAF_BEGIN_TYPE_ID_BLOCK(locks, first_custom_type_id)
-CAF_ADD_TYPE_ID(locks, (acquire))
-CAF_ADD_TYPE_ID(locks, (release))
-CAF_ADD_TYPE_ID(locks, (holder))
-CAF_ADD_TYPE_ID(locks, (lease_ended))
-CAF_END_TYPE_ID_BLOCK(locks)
+TROUPE_MESSAGES(locks, acquire, release, holder, lease_ended)
 
 using lock_actor = caf::typed_actor<troupe::replies_to<acquire>::with<std::uint64_t>, troupe::reacts_to<release>,
                                     troupe::replies_to<holder>::with<std::string>>;

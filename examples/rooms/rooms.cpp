@@ -4,13 +4,13 @@
 
 #include <iostream>
 #include <map>
+#include <print>
 #include <sstream>
 
 struct room {
   using messages = troupe::tags<troupe::tag<"say", std::string>, troupe::tag<"read", caf::get_atom>>;
   void handle(const std::string& text) { history += (history.empty() ? "" : " | ") + text; }
   [[nodiscard]] std::string handle(caf::get_atom) const { return history; }
-  friend auto inspect(auto& f, room& x) { return troupe::compat::fields(f, x, x.history); }
   std::string history;
 };
 
@@ -25,7 +25,7 @@ caf::behavior keep_rooms(caf::event_based_actor* self, troupe::group_host* host)
             }
           },
           [=](const troupe::group_left& m) { // Deleted, moved away, or failed.
-            std::cerr << m.name << ": " << m.words << '\n';
+            std::println(stderr, "{}: {}", m.name, m.words);
             rooms->erase(m.id);
           },
           [=](std::uint32_t id) {
@@ -50,7 +50,7 @@ std::string execute(const std::string& line, troupe::group_host& host, const caf
     return "failed: " + group.why;
 
   std::string reply = "failed: this host does not run that room";
-  const auto fail = [&](const caf::error& why) { reply = "failed: " + troupe::compat::render(self->system(), why); };
+  const auto fail = [&](const caf::error& why) { reply = "failed: " + troupe::render(self->system(), why); };
   caf::actor its;
   self->request(keeper, caf::infinite, group.id.value()).receive([&](const caf::actor& found) { its = found; }, fail);
   if (its && verb == "say")
@@ -61,17 +61,18 @@ std::string execute(const std::string& line, troupe::group_host& host, const caf
 }
 
 int main(int argc, char** argv) try {
-  if (argc < 6 || std::atoi(argv[1]) < 1)
+  const auto config = troupe::group_host_config::of(argc, argv);
+  if (config.peers.size() < 3)
     throw std::invalid_argument{"usage: rooms ID DIR ADDRESS-OF-1 ADDRESS-OF-2 ADDRESS-OF-3"};
   troupe::node_system<> system;
-  troupe::group_host host{system, troupe::group_host_config::of(std::stoul(argv[1]), argv[2], {argv + 3, argv + argc})};
+  troupe::group_host host{system, config};
   const auto keeper = system.spawn(keep_rooms, &host);
   const caf::scoped_actor self{system};
   for (std::string line; std::getline(std::cin, line);)
-    std::cout << execute(line, host, keeper, self) << std::endl;
+    std::println("{}", execute(line, host, keeper, self));
   self->send_exit(keeper, caf::exit_reason::user_shutdown);
   self->wait_for(keeper);
 } catch (const std::exception& failure) {
-  std::cerr << failure.what() << '\n';
+  std::println(stderr, "{}", failure.what());
   return 1;
 }

@@ -11,6 +11,7 @@
 #include <caf/all.hpp>
 
 #include <cstdint>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -47,8 +48,8 @@ auto converted(Inspector& f, Get get, Set set);
 
 /// Returns the values in CAF's binary format. Throws `std::runtime_error` if CAF cannot encode one.
 /// Both versions give the same bytes for integers, normal numbers, 0.0, strings, structs and containers of those.
-/// They differ for `std::vector<bool>` and variants. CAF 0.17 throws for an infinity, turns -0.0 into 0.0, and garbles
-/// a NaN. Both versions garble a subnormal number.
+/// They differ for `std::vector<bool>` and variants. CAF 0.17 turns -0.0 into 0.0.
+/// It throws for a number that would not come back: a subnormal one, and with CAF 0.17 an infinity or a NaN.
 template <class... Values>
 [[nodiscard]] std::string to_bytes(Values&... values);
 
@@ -67,6 +68,12 @@ template <class... Values>
 [[nodiscard]] inline std::string render(const caf::actor_system& system, const caf::error& error);
 
 } // namespace troupe::compat
+
+namespace troupe::seam {
+[[noreturn]] inline void throw_unencodable(std::string_view numbers) {
+  throw std::runtime_error{"CAF cannot encode " + std::string{numbers} + ". Encode its bits as an integer"};
+}
+} // namespace troupe::seam
 
 // CAF 1.1.0 defines CAF_VERSION as 0100, so that number tells only the older versions apart.
 #if defined(CAF_VERSION_MAJOR) && CAF_VERSION_MAJOR == 1 && CAF_VERSION_MINOR == 1
@@ -90,3 +97,12 @@ inline std::string category_of(const caf::error& error) {
 }
 
 } // namespace troupe::compat
+
+namespace troupe {
+
+// A replicated actor's errors need these with either version.
+using compat::category_of;
+using compat::make_error;
+using compat::render;
+
+} // namespace troupe

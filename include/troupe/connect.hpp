@@ -50,6 +50,7 @@ struct client_signature {
   template <class... Signatures>
   static std::vector<client_signature> all_of(const caf::actor_system& system,
                                               const caf::typed_actor<Signatures...>& /*handle*/) {
+    require_one_way();
     return {of<Signatures>(system)...};
   }
 
@@ -95,7 +96,7 @@ void reload_handle_certificates(const caf::actor& handle);
 /// When the last copy of the handle is gone, its open requests finish. Then its session and its monitors end.
 /// The destructor of `system` waits for that, and for the cluster's confirmation two seconds at most.
 /// So drop the handle before you wait for all actors. Each handle has one thread, and a connection to each host.
-/// Throws `std::invalid_argument` for a bad address or option, and `tls_error` for unusable certificates.
+/// Throws `std::invalid_argument` for a bad address, option or type, and `tls_error` for unusable certificates.
 /// Throws `std::system_error` if the process has no thread or descriptor left.
 template <class Handle>
 [[nodiscard]] Handle connect(caf::actor_system& system, const std::vector<std::string>& addresses,

@@ -31,6 +31,7 @@ struct group_host_config : node_config {
   group_host_config();
 
   /// As `node_config::of`.
+  [[nodiscard]] static group_host_config of(int argc, const char* const* argv);
   [[nodiscard]] static group_host_config of(std::uint64_t id, std::string directory,
                                             const std::vector<std::string>& addresses);
 };

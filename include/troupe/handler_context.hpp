@@ -34,6 +34,13 @@ requires requires {
 }
 struct timers_of<State> : std::type_identity<typename State::timers> {};
 
+/// Whether the program has a `set_timer` for that type. Compiling the call instantiates the note, which sets it before
+/// `main`.
+template <class Message>
+inline bool is_set_as_timer = false;
+template <class Message>
+inline const bool is_timer_noted = is_set_as_timer<Message> = true;
+
 /// Returns what `handler_context::monitor` does. `silence` is in microseconds.
 [[nodiscard]] caf::error set_monitor(agenda& in, const std::string& name, const sender_id* sender,
                                      std::int64_t silence);
@@ -76,6 +83,7 @@ public:
     using list = std::conditional_t<timers::template has<Message>, timers, typename State::messages>;
     static_assert(list::template has<Message>,
                   "troupe: set_timer needs a type that is among the state's `timers` or `messages`");
+    static_cast<void>(&typed_parts::is_timer_noted<Message>);
     std::string content;
     list::save(message, content);
     const std::int64_t due = agenda_.now() + microseconds_in(after);

@@ -145,6 +145,9 @@ struct node_config {
   /// Serves remote clients. Only a `replicated` actor takes it, and none on a `group_host`.
   client_access clients = {};
 
+  /// Returns the settings for a program's arguments `ID DIR ADDRESS-OF-1 [ADDRESS-OF-2 ...]`.
+  /// Throws `std::invalid_argument` with a usage line if one is missing, or if ID is not the number of an address.
+  [[nodiscard]] static node_config of(int argc, const char* const* argv);
   /// Returns the settings of member `id`. The first of `addresses` is that of member 1, and so on.
   /// Every member gets the same list. The start of the node checks all three arguments.
   [[nodiscard]] static node_config of(std::uint64_t id, std::string directory,

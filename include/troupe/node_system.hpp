@@ -6,6 +6,8 @@
 
 #include <caf/all.hpp>
 
+#include <functional>
+
 namespace troupe {
 
 namespace detail {
@@ -15,10 +17,12 @@ template <class... Parts>
 struct system_settings {
   caf::actor_system_config held_settings;
 
-  system_settings() {
+  explicit system_settings(const std::function<void(caf::actor_system_config&)>& change) {
     compat::set_policy(held_settings, "sharing");
     compat::set(held_settings, "scheduler.max-throughput", 200);
     (add_part<Parts>(), ...);
+    if (change)
+      change(held_settings);
   }
 
   template <class Part>
@@ -37,13 +41,16 @@ struct system_settings {
 ///
 ///     troupe::node_system system;
 ///     troupe::node_system<caf::id_block::mine, caf::io::middleman> with_clients;
+///     troupe::node_system small{[](caf::actor_system_config& config) { config.set("scheduler.max-threads", 2); }};
 ///
-/// For other settings, make your own actor system. Set `scheduler.policy` to sharing, and `scheduler.max-throughput`
-/// to a finite number such as 200.
+/// An actor system of your own needs `scheduler.policy` sharing, and a finite `scheduler.max-throughput` such as 200.
 template <class... Parts>
 class node_system : private detail::system_settings<Parts...>, public caf::actor_system {
 public:
-  node_system() : caf::actor_system{this->held_settings} {}
+  node_system() : node_system{nullptr} {}
+  /// `change` runs behind Troupe's own settings, and before the system starts.
+  explicit node_system(const std::function<void(caf::actor_system_config&)>& change)
+      : detail::system_settings<Parts...>{change}, caf::actor_system{this->held_settings} {}
 };
 
 } // namespace troupe

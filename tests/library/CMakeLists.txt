@@ -19,6 +19,24 @@ if(CAF_SERIES STREQUAL 1.1)
   troupe_misuse_test("Each mistake with CAF 1.1 gives one error, which names it" check_with_caf_1.sh)
 endif()
 
+# Programs of two files, of which only the first sees an inspect.
+add_library(two_files_main OBJECT replicated/two_files/main.cpp)
+target_link_libraries(two_files_main PUBLIC troupe_actors)
+troupe_test_code(two_files_main YES)
+function(troupe_two_files_test program name output)
+  add_executable(${program} replicated/two_files/other.cpp)
+  target_link_libraries(${program} PRIVATE two_files_main)
+  troupe_test_code(${program} YES)
+  troupe_suite_needs(replicated ${program})
+  add_test(NAME ${name} COMMAND ${program})
+  set_tests_properties(${name} PROPERTIES LABELS replicated PASS_REGULAR_EXPRESSION ${output})
+endfunction()
+troupe_two_files_test(files_that_agree "An inspect counts behind its first use, and anonymous types of one name may differ"
+                      "each has its own bytes")
+troupe_two_files_test(files_that_disagree "A program does not start if one of its files misses an inspect"
+                      "would store price in two ways")
+target_compile_definitions(files_that_disagree PRIVATE STORES_PRICE)
+
 add_executable(lifetimes_host lifetimes/host/main.cpp lifetimes/host/owners.cpp)
 target_link_libraries(lifetimes_host PRIVATE troupe_stage_scripted troupe_stage troupe_app_reporting troupe_client)
 troupe_test_code(lifetimes_host YES)

@@ -1,5 +1,5 @@
 /// \file
-/// Turns values into bytes and back, by CAF's `inspect`. replicated.hpp uses it for messages, replies and states.
+/// Turns values into bytes and back, by their members or by CAF's `inspect`. It serves messages, replies and states.
 ///
 /// The format is Troupe's own, so that logs outlive a version of CAF. It holds no names and no types:
 ///
@@ -10,6 +10,7 @@
 #pragma once
 
 #include "troupe/detail/inspect_overloads.hpp"
+#include "troupe/detail/plain_struct.hpp"
 #include "troupe/detail/range_access.hpp"
 
 #include <algorithm>
@@ -132,13 +133,14 @@ public:
     if constexpr (std::is_const_v<T>) {
       static_assert(Saves, "troupe: inspect passes a const field, which cannot be loaded");
       value(const_cast<std::remove_const_t<T>&>(x));
-    } else if constexpr (std::is_pointer_v<T> || requires { T::has_weak_ptr_semantics; }) {
+    } else if constexpr (is_pointer_or_handle<T>) {
       static_assert(!sizeof(T*), "troupe: a pointer or actor handle cannot be replicated. Store a name instead");
     } else if constexpr (std::is_arithmetic_v<T>) {
       number(x);
     } else if constexpr (std::is_same_v<T, std::string>) {
       text(x);
     } else if constexpr (has_inspect<T, inspector>) {
+      note_way<T, stored_by::inspect>();
       inspected(x);
     } else if constexpr (std::is_enum_v<T>) {
       by_way_of(x, static_cast<std::underlying_type_t<T>>(x));
@@ -159,9 +161,12 @@ public:
           range_access<typed_parts::inspector>::follow<Saves>(x, broken_);
     } else if constexpr (is_instance<T, std::pair> || is_instance<T, std::tuple>) {
       std::apply([this](auto&... each) { (this->value(each), ...); }, x);
+    } else if constexpr (may_be_plain<T>) {
+      note_way<T, stored_by::members>();
+      pass_members<inspector<true>>(*this, x);
     } else {
       static_assert(std::is_empty_v<T>,
-                    "troupe: this type has no inspect. Add one: "
+                    "troupe: this type has no inspect, and is no plain struct. Remove its constructors, or add "
                     "template <class F> auto inspect(F& f, my_type& x) { return f(x.a, x.b); }");
     }
     return true;

@@ -29,6 +29,9 @@ class member_inspector;
 /// Checks types, and all types that they store.
 class member_audit {
 public:
+  /// With `refuses_copies`, a member counts as omitted if its `inspect` passes only a copy of its value.
+  explicit member_audit(bool refuses_copies = false) : refuses_copies_{refuses_copies} {}
+
   /// Throws `std::invalid_argument` if an `inspect` omits a member of `T`, or of a type within it.
   /// It follows the cases of `inspector::value`.
   template <class T>
@@ -67,11 +70,10 @@ private:
                       new T{};
                     })
         require_whole_struct<T>();
-    } else if constexpr (
-        is_instance<
-            T,
-            std::optional> || is_instance<T, std::variant> || is_instance<T, std::pair> || is_instance<T, std::tuple>) {
-      require_each(std::type_identity<T>{});
+    } else if constexpr (may_be_plain<T> && has_listed_members<T>) {
+      require_each(member_types<T>{});
+    } else if constexpr (is_any_instance<T, std::optional, std::variant, std::pair, std::tuple>) {
+      require_each(wrapped_types<T>{});
     } else if constexpr (std::ranges::sized_range<T>) {
       require_whole<std::ranges::range_value_t<T>>();
       if constexpr (extends_container<T>)
@@ -80,8 +82,8 @@ private:
     }
   }
 
-  template <template <class...> class List, class... Ts>
-  void require_each(std::type_identity<List<Ts...>>) {
+  template <class... Ts>
+  void require_each(type_list<Ts...> /*all*/) {
     (require_whole<Ts>(), ...);
   }
 
@@ -92,8 +94,9 @@ private:
     for (const auto& each : run_inspect(*sample, tally))
       if (!tally.has_part_of(each.address, each.size)) // The outer `inspect` may pass what the inner one omits.
         (this->*each.check)();
-    if constexpr (!is_one_member<T>)
-      if constexpr (constexpr auto members = count_members<T>(); members.has_value())
+    // A class counts as one member. So it is refused only if its `inspect` passes nothing but copies.
+    if constexpr (constexpr auto members = count_members<T>(); members.has_value() && !std::is_polymorphic_v<T>)
+      if (!is_one_member<T> || tally.has_copy())
         judge(typeid(T), *members, tally, calls_in_inspect<T>,
               [](member_audit& self, member_tally& same) { self.run_inspect(*make_fresh<T>(), same); });
   }
@@ -146,6 +149,10 @@ private:
     } else if constexpr (has_inspect<T, inspector<true>>) {
       member_tally unused;
       run_inspect(x, unused);
+    } else if constexpr (may_be_plain<T> && has_listed_members<T>) {
+      ++depth_;
+      with_members(x, [this](auto&... each) { (this->vary(each), ...); });
+      --depth_;
     } else if constexpr (is_instance<T, std::chrono::duration> || is_instance<T, std::chrono::time_point>) {
       x = T{std::chrono::duration<typename T::rep, typename T::period>(next_value())};
     } else if constexpr (is_instance<T, std::optional> || is_instance<T, std::variant>) {
@@ -189,6 +196,7 @@ private:
       choose_alternative(x, which, std::index_sequence_for<Ts...>{});
   }
 
+  bool refuses_copies_;
   std::set<std::type_index> checked_;
   int trial_ = 0;       ///< It is 0 outside of a trial.
   unsigned values_ = 0; ///< How many values this trial has given out.
@@ -247,9 +255,31 @@ private:
     } else if constexpr (is_instance<plain, std::tuple> && !is_temporary<plain>) { // What `std::tie` returns.
       std::apply([this](auto&... each) { (this->field_at(each), ...); }, x);
     } else if constexpr (!is_no_field<plain>) {
-      if (IsLvalue || !std::is_scalar_v<T> || tally_.is_inside(std::addressof(x))) // A constant sets no member.
+      const bool is_inside = tally_.is_inside(std::addressof(x));
+      if (!is_inside && audit_.refuses_copies_ && is_copy<IsLvalue, plain>())
+        copy_at(x);
+      else if (IsLvalue || !std::is_scalar_v<T> || is_inside) // A constant sets no member.
         field_at(x);
     }
+  }
+
+  /// Returns whether a field outside of the object can set none of its members.
+  /// That holds for a temporary value, and for all fields of an `inspect` that takes its object by value.
+  template <bool IsLvalue, class T>
+  [[nodiscard]] bool is_copy() const {
+    if constexpr (!IsLvalue)
+      return own_their_values(type_list<T>{});
+    else if constexpr (!is_inspected_in_place<Object, inspector<false>>)
+      return own_their_values(type_list<Object>{});
+    else
+      return false;
+  }
+
+  template <class T>
+  void copy_at(T& x) {
+    tally_.note_copy();
+    if (!has_inspect<std::remove_cv_t<T>, inspector<true>>)
+      passed.push_back({std::addressof(x), sizeof(T), &member_audit::require_whole<std::remove_cv_t<T>>});
   }
 
   template <class T>

@@ -28,8 +28,11 @@ public:
   void note_field(const void* field, std::size_t size, std::optional<std::size_t> members);
   void note_omitted(std::initializer_list<std::optional<std::size_t>> members);
   void note_load_callback() { has_load_callback_ = true; }
+  /// Notes a field whose loaded value reaches no member.
+  void note_copy() { has_copy_ = true; }
   void note_unclear() { is_unclear_ = true; }
 
+  [[nodiscard]] bool has_copy() const { return has_copy_; }
   /// Returns whether the field lies in the object of this run.
   [[nodiscard]] bool is_inside(const void* field) const { return offset_of(field) < object_.size(); }
   /// Returns whether a part of that field was passed by itself, too.
@@ -51,6 +54,7 @@ private:
   std::size_t outside_ = 0;            ///< The members of this run's local variables, proxies and getters.
   std::optional<std::size_t> omitted_; ///< It is set if this run has called `omit`.
   bool has_load_callback_ = false;
+  bool has_copy_ = false;
   bool has_set_members_ = false;
   bool is_unclear_ = false;
 };

@@ -161,6 +161,7 @@ class object_form {
   using passed = std::conditional_t<Saves, T, T&>;
 
 public:
+  using stores_plain_structs = void; ///< So the `inspect` of `TROUPE_MESSAGES` is not for these inspectors.
   static constexpr bool is_loading = !Saves;
   static constexpr bool has_human_readable_format() { return false; }
 

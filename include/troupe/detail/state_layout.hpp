@@ -2,6 +2,7 @@
 /// Describes the types that an `inspect` passes, so that a snapshot or a message is never read as other types.
 #pragma once
 
+#include "troupe/detail/field_names.hpp"
 #include "troupe/detail/inspection.hpp"
 #include "troupe/entry.hpp"
 
@@ -20,11 +21,14 @@ enum class type_flaw : std::uint8_t {
 
 [[noreturn]] void throw_unstorable(const std::type_info& outer, const std::type_info& part, type_flaw why);
 
+template <class T>
+concept has_fields = has_inspect<T, inspector<true>> || may_be_plain<T>;
+
 /// As a concept, it does not look for the `inspect` of a const object.
 template <class T>
-concept is_mutable_struct = !std::is_const_v<T> && !std::is_arithmetic_v<T> && has_inspect<T, inspector<true>>;
+concept is_mutable_struct = !std::is_const_v<T> && !std::is_arithmetic_v<T> && has_fields<T>;
 
-/// Follows the cases of `inspector::value`. It sees no names, and one sort of container.
+/// Follows the cases of `inspector::value`. Its text has no names, and one sort of container.
 /// To an `inspect`, it looks like loading empty values.
 /// Snapshots and data directories store checksums of its text, so that text must never change.
 class layout_inspector : public object_form<layout_inspector, false> {
@@ -48,6 +52,18 @@ public:
     self.is_flat_ = true;
     self.describe<Message>();
     return crc32c(self.text_);
+  }
+
+  /// Returns the names in the layout of a state, or with `is_message` in that of a message.
+  template <class T>
+  [[nodiscard]] static field_names names_of(bool is_message) {
+    layout_inspector self;
+    self.is_flat_ = is_message;
+    const auto& finder = self.names_.emplace();
+    self.describe<T>();
+    if (is_message)
+      self.fields_ = {crc32c(self.text_)};
+    return {self.fields_, finder.unique_places(), is_plain<T, inspector<true>>};
   }
 
   /// Returns whether CAF sends `T` without some of its fields, because of `CAF_ALLOW_UNSAFE_MESSAGE_TYPE`.
@@ -125,22 +141,42 @@ private:
   }
 
   template <class T>
-  void argument([[maybe_unused]] T& x) {
+  void argument([[maybe_unused]] T& x, [[maybe_unused]] std::string_view label = {}) {
     if constexpr (std::is_scalar_v<T> && !std::is_const_v<T>)
       x = {};
     if constexpr (is_instance<std::remove_const_t<T>, named_field>) {
-      argument(x.value);
+      argument(x.value, x.name);
     } else if constexpr (!is_no_field<std::remove_const_t<T>>) {
       const auto begin = text_.size();
       note_unsafe<T>();
       // A proxy is of use only as it was passed. So is a struct without a default constructor.
       [[maybe_unused]] const bool needs_object = is_flat_ || (seeks_flaws_ && !std::is_default_constructible_v<T>);
       if constexpr (is_mutable_struct<T>)
-        describe_struct<T>(needs_object ? std::addressof(x) : nullptr);
+        with_name(x, label, [&] { describe_struct<T>(needs_object ? std::addressof(x) : nullptr); });
+      else if constexpr (is_instance<std::remove_const_t<T>, std::tuple> && !is_temporary<std::remove_const_t<T>>)
+        std::apply([this](auto&... each) { this->describe_tied(each...); }, x);
       else
-        describe<std::remove_const_t<T>>(std::addressof(x));
+        with_name(x, label, [&] { describe<std::remove_const_t<T>>(std::addressof(x)); });
       note_field(begin);
     }
+  }
+
+  /// What `std::tie` returns has the text of a tuple, and the names of its members.
+  template <class... Ts>
+  void describe_tied(Ts&... each) {
+    text_ += is_flat_ ? "" : "(";
+    (with_name(each, {}, [this] { note_unsafe<Ts&>(), describe<std::remove_cv_t<Ts>>(); }), ...);
+    text_ += is_flat_ ? "" : ")";
+  }
+
+  template <class T>
+  void with_name(T& field, std::string_view label, const auto& describe_field) {
+    const auto begin = text_.size();
+    if (names_)
+      names_->open_field(const_cast<std::remove_cv_t<T>*>(std::addressof(field)), typeid(T), label);
+    describe_field();
+    if (names_)
+      names_->close_field(begin, text_.size());
   }
 
   template <class... Ts>
@@ -166,7 +202,7 @@ private:
     check_access(initial);
     if constexpr (std::is_arithmetic_v<T>) // The sign is left out, because that of `char` differs between machines.
       text_ += {std::is_floating_point_v<T> ? 'f' : 'i', static_cast<char>('0' + sizeof(T))};
-    else if constexpr (has_inspect<T, inspector<true>>)
+    else if constexpr (has_fields<T>)
       describe_struct<T>();
     else if constexpr (std::is_enum_v<T>)
       describe<std::underlying_type_t<T>>();
@@ -191,7 +227,9 @@ private:
   void describe_struct(T* given = nullptr) {
     describe_once<T>([this, given] {
       text_ += is_flat_ ? "" : "(";
-      if constexpr (std::is_default_constructible_v<T> || requires { inspect(*this, *given); })
+      if constexpr (is_plain<T, inspector<true>>)
+        this->with_sample(given, [this](T& x) { pass_members<inspector<true>>(*this, x); });
+      else if constexpr (std::is_default_constructible_v<T> || requires { inspect(*this, *given); })
         this->with_sample(given, [this](T& x) { static_cast<void>(inspect(*this, x)); });
       text_ += is_flat_ ? "" : ")";
     });
@@ -201,16 +239,22 @@ private:
   template <class T>
   void with_sample(T* given, const auto& pass_fields) {
     auto outer_sequences = std::exchange(sequences_, {});
+    if (names_)
+      names_->open_struct(text_.size());
     try {
       std::unique_ptr<T> fresh;
       if constexpr (std::is_default_constructible_v<T>)
         if (given == nullptr)
           given = (fresh = std::make_unique<T>()).get();
+      if (given != nullptr && names_)
+        list_members(*given, "", names_->members());
       if (given != nullptr)
         pass_fields(*given);
     } catch (...) {
       text_ += '!'; // Its `inspect` refuses empty values.
     }
+    if (names_)
+      names_->close_struct();
     sequences_ = std::move(outer_sequences);
   }
 
@@ -230,6 +274,7 @@ private:
   std::vector<std::type_index> open_; ///< The types that are being described, the outermost first.
   std::vector<std::uint64_t> fields_;
   std::vector<std::size_t> sequences_; ///< Where the open sequences of the present `inspect` begin in the text.
+  std::optional<name_finder> names_;
   const std::type_info* flawed_type_ = nullptr;
   type_flaw flaw_{};
   bool seeks_flaws_ = false;

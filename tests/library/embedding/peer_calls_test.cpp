@@ -27,6 +27,20 @@ TEST_CASE("node_config::of numbers the addresses from 1, and the start refuses a
   CHECK_THROWS_WITH(start_as(2), doctest::Contains{"peers does not name this node"});
 }
 
+TEST_CASE("node_config::of takes a program's arguments, and answers bad ones with a usage line") {
+  const auto parse = [](std::vector<const char*> words) {
+    words.insert(words.begin(), "bin/first");
+    return node_config::of(static_cast<int>(words.size()), words.data());
+  };
+  const auto config = parse({"2", "data", "a:1", "b:2"});
+  CHECK(config.id == peer_id{2});
+  CHECK(config.data_directory == "data");
+  CHECK(config.peers.at(peer_id{2}) == "b:2");
+  for (const auto* id : {"0", "3", "-1", "1x", "", "--help"})
+    CHECK_THROWS_WITH(parse({id, "data", "a:1", "b:2"}), doctest::Contains{"usage: first ID DIR"});
+  CHECK_THROWS_AS(parse({"1", "data"}), std::invalid_argument);
+}
+
 TEST_CASE("A node_system has the settings of a node, and loads only the modules that it names") {
   const node_system plain;
   CHECK_FALSE(plain.has_middleman());

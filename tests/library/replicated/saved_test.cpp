@@ -1,6 +1,6 @@
 // What was saved comes back, or the start is refused.
 #include "actors/logging.hpp"
-#include "tests/library/replicated/nodes.hpp"
+#include "tests/library/replicated/one_host.hpp"
 #include "tests/support/caf_versions.hpp"
 #include "troupe/durable_peer.hpp"
 #include "troupe/replicated.hpp"
@@ -10,9 +10,7 @@
 
 #include <deque>
 #include <filesystem>
-#include <fstream>
 #include <future>
-#include <iterator>
 
 namespace troupe::library::saved_test {
 
@@ -23,7 +21,7 @@ struct place {
   friend auto inspect(auto& f, place& x) {
     auto text = x.path.string();
     if constexpr (How == passed::temporary)
-      return f(x.path.string());
+      return f(x.path.string(), load_callback([] { return caf::error{}; })); // The constructor finds that unclear.
     else if constexpr (How == passed::kept)
       return f(text, load_callback([&] { return x.path = text, caf::error{}; }));
     else
@@ -43,56 +41,6 @@ using doctest::Contains;
 namespace fs = std::filesystem;
 
 constexpr auto names_the_loss = "the inspect of troupe::library::saved_test::place<";
-
-/// One host, whose programs follow each other on one directory.
-struct one_host : nodes_of<> {
-  one_host() : nodes_of{1} {}
-
-  /// Returns a node whose state machine is that of `State`.
-  template <class State>
-  std::unique_ptr<node> run() {
-    return std::make_unique<node>(system, own, std::make_shared<replicated_machine<State>>());
-  }
-
-  template <class State, class Message>
-  static auto ask(node& at, const Message& message) {
-    using machine = replicated_machine<State>;
-    const auto content = machine::encode(message);
-    const auto result =
-        (machine::template operation_of<Message> == operation::query ? at.read(content) : at.submit(content)).get();
-    REQUIRE_MESSAGE(result.is_answered(), result.answer);
-    return machine::template decode_reply<Message>(result.answer);
-  }
-
-  /// Returns all files of the directory, with their bytes.
-  [[nodiscard]] std::map<fs::path, std::string> files() const {
-    std::map<fs::path, std::string> all;
-    for (const auto& each : fs::recursive_directory_iterator{own.data_directory})
-      if (std::ifstream in{each.path(), std::ios::binary}; each.is_regular_file())
-        all[each.path()].assign(std::istreambuf_iterator<char>{in}, {});
-    return all;
-  }
-
-  /// Returns the error of a start, which must leave every file as it is.
-  doctest::String refusal_of(const std::function<void()>& start) const {
-    const auto before = files();
-    try {
-      start();
-    } catch (const std::runtime_error& refusal) {
-      CHECK((files() == before));
-      return refusal.what();
-    }
-    return "it has started";
-  }
-
-  node_config own = [this] {
-    auto made = config(0);
-    made.max_feature_level = 3;
-    made.options.snapshots = {};
-    made.options.state_hash_entries = 0;
-    return made;
-  }();
-};
 
 // -- temporaries -----------------------------------------------------------------------------------------------------
 
@@ -195,6 +143,79 @@ TEST_CASE("A read, a reply and an effect that would lose a field are errors") {
   handler_context<finder>{emitted}.emit(lossy_place{"/srv"});
   CHECK_THROWS_WITH(replicated_machine<finder>::decode_effect(emitted.effects().front(), [](const auto&) {}),
                     Contains(names_the_loss));
+}
+
+struct converted_path {
+  friend auto inspect(auto& f, converted_path& x) { return f(x.number, x.path.string()); }
+  int number = 0;
+  std::filesystem::path path;
+};
+
+struct taken_by_value {
+  friend auto inspect(auto& f, taken_by_value x) { return f(x.name); }
+  std::string name;
+};
+
+class only_a_getter {
+  friend auto inspect(auto& f, only_a_getter& x) { return f(x.get()); }
+  [[nodiscard]] int get() const { return number_; }
+  int number_ = 0;
+};
+
+struct with_constants {
+  friend auto inspect(auto& f, with_constants& x) {
+    omit(f, x.cache);
+    return f(std::string{"v1"}, x.name, x.name + "-derived", x.name.size());
+  }
+  std::string name, cache;
+};
+
+struct with_a_proxy {
+  struct proxy {
+    friend auto inspect(auto& f, proxy x) { return f(*x.to); }
+    std::string* to;
+  };
+  friend auto inspect(auto& f, with_a_proxy& x) { return f(proxy{&x.name}); }
+  std::string name;
+};
+
+struct by_value_but_shared {
+  friend auto inspect(auto& f, by_value_but_shared x) { return f(*x.name); } // NOLINT(performance-*)
+  std::shared_ptr<std::string> name = std::make_shared<std::string>();
+};
+
+template <class Field, class Timers = tags<>, class Effects = tags<>>
+struct keeping {
+  using messages = tags<tag<"set", int>>;
+  using timers = Timers;
+  using effects = Effects;
+  void handle(const auto& /*message*/) {}
+  std::vector<Field> fields;
+};
+
+struct delaying {
+  using messages = tags<tag<"later", converted_path>>;
+  void handle(const converted_path& m, handler_context<delaying>& context) {
+    context.set_timer("again", std::chrono::seconds{1}, m);
+  }
+};
+
+TEST_CASE("The constructor refuses a state, a timer or an effect that loses a value") {
+  const auto refuses = []<class Lossy>(Lossy, const char* name) {
+    using listed = tags<tag<"lossy", Lossy>>;
+    CHECK_THROWS_WITH_AS(replicated_machine<keeping<Lossy>>{}, Contains(name), std::invalid_argument);
+    CHECK_THROWS_WITH((replicated_machine<keeping<int, listed>>{}), Contains(name));
+    CHECK_THROWS_WITH((replicated_machine<keeping<int, tags<>, listed>>{}), Contains(name));
+  };
+  refuses(converted_path{}, "converted_path loads a field into a temporary");
+  CHECK_THROWS_WITH(replicated_machine<keeping<taken_by_value>>{}, Contains("taken_by_value loads a field"));
+  CHECK_THROWS_WITH(replicated_machine<keeping<only_a_getter>>{}, Contains("only_a_getter loads a field"));
+  CHECK_THROWS_WITH(replicated_machine<delaying>{}, Contains("converted_path loads a field"));
+}
+
+TEST_CASE("The constructor accepts constants, derived values, proxies and a field that is dropped on purpose") {
+  using healthy = std::tuple<with_constants, with_a_proxy, by_value_but_shared, place<passed::dropped>>;
+  CHECK_NOTHROW(replicated_machine<keeping<healthy>>{});
 }
 
 // -- changed messages ------------------------------------------------------------------------------------------------

@@ -160,12 +160,13 @@ class References(Case):
         source = (TOP / "tests/simulated/scripted_cluster/batches_test.cpp").read_text()
         self.assertIn(" ".join(blocks("docs/develop/batches.md", "cpp")[1].split()), " ".join(source.split()))
 
-    def test_the_readme_and_the_first_peer_show_the_whole_example(self) -> None:
-        source = (TOP / "examples/raft_peer/peer.cpp").read_text()
-        self.assertLessEqual(len(source.splitlines()), 25)
-        self.assertNotRegex(source, "cast|compat::")
-        for page in ("README.md", "docs/start/first-peer.md"):
-            self.assertEqual(blocks(page, "cpp")[0], source, page)
+    def test_the_readme_and_the_first_pages_show_the_whole_examples(self) -> None:
+        examples = {"first-actor": "replicated_counter/counter.cpp", "first-peer": "raft_peer/peer.cpp"}
+        for in_readme, (page, example) in zip(blocks("README.md", "cpp"), examples.items(), strict=True):
+            source = (TOP / "examples" / example).read_text()
+            self.assertLessEqual(len(source.splitlines()), 27)
+            self.assertNotRegex(source, "cast|compat::|inspect|atoi|printf")
+            self.assertEqual((in_readme, blocks(f"docs/start/{page}.md", "cpp")[0]), (source, source), page)
 
     def test_the_maps_of_the_code_name_members_that_exist(self) -> None:
         sources = [path.read_text() for folder in ("actors", "app", "include", "persistence")

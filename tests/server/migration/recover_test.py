@@ -48,7 +48,7 @@ class RecoveredIds(Case):
     def test_the_records_of_the_program_go_along(self):
         self.take_lock("old", "a")
         recover(self, "old")
-        for name in "interface", "layout", "message-layout":
+        for name in "interface", "layout", "message-layout", "field-names":
             self.assertEqual((self.folder / "new" / name).read_bytes(), (self.folder / "old" / name).read_bytes())
 
     def test_a_program_without_a_record_or_a_snapshot_gets_a_floor(self):

@@ -50,6 +50,12 @@ inline constexpr bool is_callback =
 /// Whether a replicated actor may store each type that compiles. Otherwise its constructor looks for a `type_flaw`.
 inline constexpr bool stores_all_types = true;
 
+/// What an `inspect` returns to one of CAF's inspectors.
+template <class Inspector>
+using result_of_caf = typename Inspector::result_type;
+/// Whether CAF needs an `inspect` for an enum.
+inline constexpr bool needs_enum_inspect = false;
+
 /// Whether a specialization of CAF's `inspector_access` describes `T` to that inspector. `apply_access` runs it.
 template <class T, class Inspector>
 concept has_access = false;
@@ -66,19 +72,20 @@ bool can_send(std::floating_point auto x) {
 }
 inline constexpr std::string_view unsendable_numbers = "an infinity, a NaN or a subnormal number";
 
-/// CAF's binary format. CAF itself would never return from an infinity.
-class finite_serializer final : public caf::stream_serializer<caf::containerbuf<std::string>> {
+/// CAF's binary format. CAF itself would garble some numbers, and never return from an infinity.
+class checking_serializer final : public caf::stream_serializer<caf::containerbuf<std::string>> {
 public:
-  explicit finite_serializer(std::string& out) : stream_serializer{static_cast<caf::execution_unit*>(nullptr), out} {}
+  explicit checking_serializer(std::string& out) : stream_serializer{static_cast<caf::execution_unit*>(nullptr), out} {}
 
 private:
   using stream_serializer::apply_impl;
-  caf::error apply_impl(float& x) override { return apply_finite(x); }
-  caf::error apply_impl(double& x) override { return apply_finite(x); }
+  caf::error apply_impl(float& x) override { return apply_checked(x); }
+  caf::error apply_impl(double& x) override { return apply_checked(x); }
+  caf::error apply_impl(long double& x) override { return apply_checked(x); }
 
-  caf::error apply_finite(auto& x) {
-    if (std::isinf(x))
-      throw std::runtime_error{"CAF 0.17 cannot encode an infinity. Encode its bits as an integer"};
+  caf::error apply_checked(auto& x) {
+    if (!can_send(x))
+      throw_unencodable(unsendable_numbers);
     return stream_serializer::apply_impl(x);
   }
 };
@@ -195,7 +202,7 @@ auto converted(Inspector& f, [[maybe_unused]] Get get, Set set) {
 template <class... Values>
 std::string to_bytes(Values&... values) {
   std::string bytes;
-  if (const auto failure = seam::finite_serializer{bytes}(values...))
+  if (const auto failure = seam::checking_serializer{bytes}(values...))
     throw std::runtime_error{"a value cannot be encoded: " + to_string(failure)};
   bytes.shrink_to_fit(); // A log entry may keep this buffer.
   return bytes;

@@ -84,6 +84,9 @@ inline constexpr bool is_annotation = false;
 template <class T, bool Saves>
 inline constexpr bool is_callback = false;
 inline constexpr bool stores_all_types = false;
+template <class Inspector>
+using result_of_caf = bool;
+inline constexpr bool needs_enum_inspect = true;
 
 /// Only CAF's helpers for optionals and variants have `traits`. Their `apply` passes the object as its own field.
 template <class T, class Inspector>
@@ -121,6 +124,32 @@ bool can_send(std::floating_point auto x) {
   return std::fpclassify(x) != FP_SUBNORMAL;
 }
 inline constexpr std::string_view unsendable_numbers = "a subnormal number";
+
+/// Throws for a number that CAF's binary format would garble. CAF's own serializer cannot be extended.
+struct number_checker : caf::save_inspector_base<number_checker> {
+  static constexpr bool has_human_readable_format() { return false; }
+  static caf::actor_system* context() { return nullptr; }
+
+  static bool value(const auto& x) {
+    if constexpr (std::is_floating_point_v<std::remove_cvref_t<decltype(x)>>)
+      if (!can_send(x))
+        throw_unencodable(unsendable_numbers);
+    return true;
+  }
+
+  static bool begin_object(caf::type_id_t /*type*/, std::string_view /*name*/) { return true; }
+  static bool begin_field(const auto&... /*about*/) { return true; }
+  static bool begin_tuple(std::size_t /*size*/) { return true; }
+  static bool begin_key_value_pair() { return true; }
+  static bool begin_sequence(std::size_t /*size*/) { return true; }
+  static bool begin_associative_array(std::size_t /*size*/) { return true; }
+  static bool end_object() { return true; }
+  static bool end_field() { return true; }
+  static bool end_tuple() { return true; }
+  static bool end_key_value_pair() { return true; }
+  static bool end_sequence() { return true; }
+  static bool end_associative_array() { return true; }
+};
 
 /// The inspectors of CAF 1.1 return no errors.
 template <class Inspector>
@@ -247,8 +276,16 @@ inline caf::error error_from(error_parts parts, std::span<const error_enum> know
   return caf::make_error(caf::sec::runtime_error, std::move(parts.words), category, parts.code);
 }
 
+template <class... Values>
+std::string unchecked_bytes(Values&... values) {
+  caf::byte_buffer bytes;
+  if (caf::binary_serializer out{bytes}; !(out.apply(values) && ...))
+    throw std::runtime_error{"a value cannot be encoded: " + to_string(out.get_error())};
+  return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
+}
+
 inline std::string pack_error(caf::error error) {
-  return compat::to_bytes(error);
+  return unchecked_bytes(error);
 }
 inline caf::error unpack_error(std::string_view bytes) {
   caf::error error;
@@ -328,10 +365,9 @@ auto converted(Inspector& f, Get get, Set set) {
 
 template <class... Values>
 std::string to_bytes(Values&... values) {
-  caf::byte_buffer bytes;
-  if (caf::binary_serializer out{bytes}; !(out.apply(values) && ...))
-    throw std::runtime_error{"a value cannot be encoded: " + to_string(out.get_error())};
-  return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
+  seam::number_checker checker;
+  (static_cast<void>(checker.apply(values)), ...);
+  return seam::unchecked_bytes(values...);
 }
 
 template <class... Values>
