@@ -191,7 +191,7 @@ TEST_CASE("to_bytes throws for each number that would not come back") {
 
 TEST_CASE("A node_system takes a function that changes CAF's settings") {
   const node_system system{[](caf::actor_system_config& config) { compat::set(config, "scheduler.max-threads", 7); }};
-  CHECK(caf::get_or(system.config(), is_caf_1 ? "caf.scheduler.max-threads" : "scheduler.max-threads", 0) == 7);
+  CHECK(caf::deep_to_string(system.config().content).contains("max-threads\" = 7"));
 }
 
 struct shop_1 {
