@@ -172,8 +172,10 @@ void require_setting(bool holds, const std::string& words) {
 }
 
 node_config node_config::of(int argc, const char* const* argv) {
+  // Without its DIR, a host would found a cluster of the remaining addresses.
+  const auto is_address = [](std::string_view word) { return !word.contains('/') && parse_endpoint(word); };
   for (int id = 1; id <= argc - 3; ++id)
-    if (argv[1] == std::to_string(id))
+    if (argv[1] == std::to_string(id) && !is_address(argv[2]))
       return of(static_cast<std::uint64_t>(id), argv[2], {argv + 3, argv + argc});
   const auto program = std::filesystem::path{argc > 0 ? argv[0] : "program"}.filename().string();
   throw std::invalid_argument{"usage: " + program

@@ -6,34 +6,49 @@
 
 namespace troupe::typed_parts {
 
-void name_finder::open_struct(std::size_t place) {
-  structs_.push_back({{}, place, {}});
+void name_finder::open_struct(std::size_t place, bool is_plain) {
+  structs_.push_back({{}, place, is_plain, {}});
 }
 
+// A member counts as passed if a part of it is, as by `f(x.origin.x, x.origin.y)`.
 void name_finder::close_struct() {
-  if (structs_.size() == 1)
-    for (const auto& each : structs_.front().members)
-      if (!each.name.contains('.') && !std::ranges::contains(places_, each.name, &named_place::name))
-        places_.push_back({each.name, named_place::not_stored});
+  auto& inner = structs_.back();
+  for (const auto& member : inner.members) {
+    const auto passes = [&](const data_member& each) {
+      return each.is_passed && (each.name == member.name || each.name.starts_with(member.name + '.'));
+    };
+    if (!member.name.contains('.') && std::ranges::none_of(inner.members, passes)) {
+      inner.field = member.name;
+      add_names({&named_place::not_passed, 1}, 0);
+    }
+  }
   structs_.pop_back();
 }
 
 void name_finder::open_field(const void* address, const std::type_info& type, std::string_view label) {
   auto& inner = structs_.back();
-  const auto member = std::ranges::find_if(
-      inner.members, [&](const data_member& each) { return each.address == address && *each.type == type; });
-  inner.field = member != inner.members.end() ? member->name : label;
+  inner.field = label;
+  for (auto& each : inner.members)
+    if (each.address == address && *each.type == type) {
+      inner.field = each.name;
+      each.is_passed = true;
+    }
 }
 
 void name_finder::close_field(std::size_t begin, std::size_t end) {
+  if (!structs_.back().field.empty() && begin != end) // An empty struct in a message has no place.
+    add_names({}, begin);
+}
+
+void name_finder::add_names(std::string_view prefix, std::size_t place) {
   const auto& inner = structs_.back();
-  if (inner.field.empty() || begin == end) // An empty struct in a message has no place.
-    return;
-  const auto place = static_cast<std::uint32_t>(begin);
-  places_.push_back({std::format("{}@{}:{}", inner.field, structs_.size(), inner.place), place});
+  const auto add = [&](const std::string& name) {
+    places_.push_back({std::string{prefix} + name, static_cast<std::uint32_t>(place), inner.is_plain});
+  };
+  add(std::format("{}@{}:{}", inner.field, structs_.size(), inner.place));
   const auto path = structs_ | std::views::transform(&open_one::field);
   if (std::ranges::none_of(path, &std::string::empty))
-    places_.push_back({path | std::views::join_with('.') | std::ranges::to<std::string>(), place});
+    add(path | std::views::join_with('.') | std::ranges::to<std::string>());
 }
 
 std::vector<named_place> name_finder::unique_places() const {

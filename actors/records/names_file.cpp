@@ -54,10 +54,10 @@ std::string encode_names(const names_by_subject& all) {
     for (const auto field : one.names.layout)
       out.put(field);
     put_size(one.names.places);
-    for (const auto& [name, place] : one.names.places) {
-      put_size(name);
-      bytes += name;
-      out.put(place);
+    for (const auto& each : one.names.places) {
+      put_size(each.name);
+      bytes += each.name;
+      out.put(each.place);
     }
   }
   return bytes;
@@ -67,15 +67,17 @@ std::string encode_names(const names_by_subject& all) {
 std::optional<std::string> find_contradiction(const field_names& former, const field_names& own) {
   if (!std::ranges::starts_with(own.layout, former.layout)) // The checks of the layouts decide.
     return std::nullopt;
-  for (const auto& [name, place] : former.places) {
+  for (const auto& each : former.places) {
+    const bool was_passed = !each.name.starts_with(named_place::not_passed);
+    const auto name = each.name.substr(was_passed ? 0 : 1);
     const auto now = std::ranges::lower_bound(own.places, name, {}, &named_place::name);
-    if (now == own.places.end() || now->name != name || now->place == place || now->place == named_place::not_stored)
+    if (now == own.places.end() || now->name != name)
       continue;
     const auto shown = name.substr(0, name.rfind('@'));
-    if (place != named_place::not_stored)
+    if (was_passed && now->place != each.place)
       return std::format("the field \"{}\" has changed its place, and would take another field's stored value", shown);
-    if (own.is_plain && own.layout.size() > former.layout.size())
-      return std::format("the member \"{}\" was omitted, and a struct without an inspect would store it", shown);
+    if (!was_passed && now->is_of_plain_struct)
+      return std::format("an inspect has omitted or converted the member \"{}\", and that inspect is gone", shown);
   }
   return std::nullopt;
 }

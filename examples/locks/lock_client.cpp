@@ -22,7 +22,7 @@ int main(int argc, char** argv) try {
       if (troupe::category_of(error) == lock_is_held)
         std::println("held by {}", error.context().get_as<std::string>(0));
       else
-        std::println("failed: {}", troupe::render(system, error));
+        std::println("failed: {}", to_string(error));
     });
   };
   for (std::string line; std::getline(std::cin, line);) {

@@ -50,7 +50,7 @@ std::string execute(const std::string& line, troupe::group_host& host, const caf
     return "failed: " + group.why;
 
   std::string reply = "failed: this host does not run that room";
-  const auto fail = [&](const caf::error& why) { reply = "failed: " + troupe::render(self->system(), why); };
+  const auto fail = [&](const caf::error& why) { reply = "failed: " + to_string(why); };
   caf::actor its;
   self->request(keeper, caf::infinite, group.id.value()).receive([&](const caf::actor& found) { its = found; }, fail);
   if (its && verb == "say")

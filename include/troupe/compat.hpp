@@ -103,6 +103,5 @@ namespace troupe {
 // A replicated actor's errors need these with either version.
 using compat::category_of;
 using compat::make_error;
-using compat::render;
 
 } // namespace troupe

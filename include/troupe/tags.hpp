@@ -60,6 +60,10 @@ struct tag {
 /// A list of `tag`s.
 template <class... Tags>
 struct tags {
+  /// This list with further tags, as for a new version: `using messages = former::messages::with<tag<"new", T>>`.
+  template <class... Further>
+  using with = tags<Tags..., Further...>;
+
   template <class Message>
   static constexpr bool has = (std::is_same_v<Message, typename Tags::type> || ...);
 

@@ -40,9 +40,10 @@ concept is_aggregate_struct = std::is_class_v<T> && std::is_aggregate_v<T> && !s
 template <class T>
 auto has_only_objects(T& x) {
   auto& [...each] = x;
-  constexpr bool have_addresses = (requires { std::addressof(each); } && ...);
-  constexpr bool are_special = ((std::is_reference_v<decltype(each)> || std::is_volatile_v<decltype(each)>) || ...);
-  return std::bool_constant<have_addresses && !are_special && ((alignof(decltype(each)) <= alignof(T)) && ...)>{};
+  if constexpr (((std::is_reference_v<decltype(each)> || std::is_volatile_v<decltype(each)>) || ...))
+    return std::false_type{};
+  else
+    return std::bool_constant<((requires { std::addressof(each); } && alignof(decltype(each)) <= alignof(T)) && ...)>{};
 }
 
 /// Whether a structured binding names all members of `T`. It cannot if both `T` and a base have members.
@@ -52,7 +53,8 @@ concept is_bindable = is_aggregate_struct<T> && !requires { std::tuple_size<T>::
 
 /// Whether the functions below take `T`.
 template <class T>
-concept has_listed_members = is_bindable<T> && decltype(has_only_objects(std::declval<T&>()))::value;
+concept has_listed_members = is_bindable<T>
+    && decltype(typed_parts::has_only_objects(std::declval<T&>()))::value;
 
 /// Returns `then(members...)`.
 template <class T>
@@ -67,7 +69,7 @@ auto list_member_types(T& x) {
   return type_list<decltype(each)...>{};
 }
 template <class T>
-using member_types = decltype(list_member_types(std::declval<T&>()));
+using member_types = decltype(typed_parts::list_member_types(std::declval<T&>()));
 
 template <class T>
 struct unbuilt {
@@ -97,11 +99,20 @@ consteval auto addresses_of_members() {
   return std::array<member_address, sizeof...(each)>{member_address{std::addressof(each)}...};
 }
 
+/// GCC would call a member's own `operator&` to spell its address. So such a member has no name.
+template <class T, std::size_t At, class Member>
+consteval std::string_view name_of_member() {
+  if constexpr (requires(const Member& x) { x.operator&(); } || requires(const Member& x) { operator&(x); }
+                || !requires(const Member& x) { &x; })
+    return {};
+  else
+    return last_name_in(spelled<addresses_of_members<T>()[At]>());
+}
+
 template <class T>
-inline constexpr auto member_names = []<std::size_t... Is>(std::index_sequence<Is...>) {
-  constexpr auto addresses = addresses_of_members<T>();
-  return std::array<std::string_view, sizeof...(Is)>{last_name_in(spelled<addresses[Is]>())...};
-}(std::make_index_sequence<member_types<T>::size>{});
+inline constexpr auto member_names = []<class... Ms, std::size_t... Is>(type_list<Ms...>, std::index_sequence<Is...>) {
+  return std::array<std::string_view, sizeof...(Is)>{name_of_member<T, Is, Ms>()...};
+}(member_types<T>{}, std::make_index_sequence<member_types<T>::size>{});
 
 /// Stops the compiler with a message that names that member. `Why` ends the sentence.
 template <class T, std::size_t At, const std::string_view& Why>

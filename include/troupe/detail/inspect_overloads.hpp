@@ -49,4 +49,15 @@ concept takes_no_copy = requires(F& f, volatile T& x) { // No `const T&` binds t
 template <class T, class F>
 concept is_inspected_in_place = of_type::takes_no_copy<T, F> && of_base::takes_no_copy<T, F>;
 
+template <class T>
+struct converts_to {
+  operator T() const; // NOLINT(google-explicit-constructor)
+};
+
+/// Whether the `inspect` of `T` certainly takes a copy. One with a forwarding reference takes no converted object.
+template <class T, class F>
+concept is_inspected_by_value = !is_inspected_in_place<T, F> && requires(F & f) {
+  inspect(f, converts_to<T>{});
+};
+
 } // namespace troupe::typed_parts

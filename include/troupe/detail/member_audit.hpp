@@ -151,7 +151,7 @@ private:
       run_inspect(x, unused);
     } else if constexpr (may_be_plain<T> && has_listed_members<T>) {
       ++depth_;
-      with_members(x, [this](auto&... each) { (this->vary(each), ...); });
+      typed_parts::with_members(x, [this](auto&... each) { (this->vary(each), ...); });
       --depth_;
     } else if constexpr (is_instance<T, std::chrono::duration> || is_instance<T, std::chrono::time_point>) {
       x = T{std::chrono::duration<typename T::rep, typename T::period>(next_value())};
@@ -269,7 +269,7 @@ private:
   [[nodiscard]] bool is_copy() const {
     if constexpr (!IsLvalue)
       return own_their_values(type_list<T>{});
-    else if constexpr (!is_inspected_in_place<Object, inspector<false>>)
+    else if constexpr (is_inspected_by_value<Object, inspector<false>>)
       return own_their_values(type_list<Object>{});
     else
       return false;

@@ -125,7 +125,7 @@ struct declared_object {
           f, [&x] { return std::to_underlying(x); },
           [&x](std::underlying_type_t<T> number) { return x = static_cast<T>(number), true; });
     else if constexpr (check_shape<T>())
-      return with_members(x, [&](auto&... each) { return compat::fields(f, x, each...); });
+      return typed_parts::with_members(x, [&](auto&... each) { return compat::fields(f, x, each...); });
     else
       return result();
   }
@@ -152,10 +152,15 @@ using troupe::typed_parts::for_caf::inspect;
 } // namespace detail
 } // namespace caf
 
+struct troupe_global_scope;
+
 // The types are looked up at global scope only. Within `namespace caf`, a program's `group` or `error` would be CAF's.
 // clang-format off
 // NOLINTBEGIN(bugprone-macro-parentheses): the arguments are names and types.
 #define TROUPE_DETAIL_BLOCK(name, first_id, ...)                                                                       \
+  struct troupe_global_scope;                                                                                          \
+  static_assert(std::is_same_v<troupe_global_scope, ::troupe_global_scope>,                                            \
+                "troupe: TROUPE_MESSAGES must stand outside of any namespace. Name its types with their namespace");   \
   struct troupe_block_##name : troupe::typed_parts::message_block<first_id __VA_OPT__(,) __VA_ARGS__> {                \
     static constexpr std::string_view names = #__VA_ARGS__;                                                            \
   };                                                                                                                   \

@@ -111,7 +111,7 @@ template <class Checker, class T>
 void pass_members([[maybe_unused]] auto& f, [[maybe_unused]] T& x) {
   if constexpr (check_shape<T>())
     if constexpr (check_members<Checker, T>(member_types<T>{}, std::make_index_sequence<member_types<T>::size>{}))
-      with_members(x, [&f](auto&... each) { static_cast<void>(f(each...)); });
+      typed_parts::with_members(x, [&f](auto&... each) { static_cast<void>(f(each...)); });
 }
 
 // A file that does not see the `inspect` of a type would store its members, and the linker would choose between the

@@ -63,7 +63,7 @@ public:
     self.describe<T>();
     if (is_message)
       self.fields_ = {crc32c(self.text_)};
-    return {self.fields_, finder.unique_places(), is_plain<T, inspector<true>>};
+    return {self.fields_, finder.unique_places()};
   }
 
   /// Returns whether CAF sends `T` without some of its fields, because of `CAF_ALLOW_UNSAFE_MESSAGE_TYPE`.
@@ -240,14 +240,14 @@ private:
   void with_sample(T* given, const auto& pass_fields) {
     auto outer_sequences = std::exchange(sequences_, {});
     if (names_)
-      names_->open_struct(text_.size());
+      names_->open_struct(text_.size(), is_plain<T, inspector<true>>);
     try {
       std::unique_ptr<T> fresh;
       if constexpr (std::is_default_constructible_v<T>)
         if (given == nullptr)
           given = (fresh = std::make_unique<T>()).get();
       if (given != nullptr && names_)
-        list_members(*given, "", names_->members());
+        typed_parts::list_members(*given, "", names_->members());
       if (given != nullptr)
         pass_fields(*given);
     } catch (...) {

@@ -39,6 +39,9 @@ TEST_CASE("node_config::of takes a program's arguments, and answers bad ones wit
   for (const auto* id : {"0", "3", "-1", "1x", "", "--help"})
     CHECK_THROWS_WITH(parse({id, "data", "a:1", "b:2"}), doctest::Contains{"usage: first ID DIR"});
   CHECK_THROWS_AS(parse({"1", "data"}), std::invalid_argument);
+  CHECK_THROWS_AS(parse({"1", "a:1", "b:2"}), std::invalid_argument);
+  for (const auto* directory : {"7", "./a:1", "my data"})
+    CHECK(parse({"1", directory, "a:1"}).data_directory == directory);
 }
 
 TEST_CASE("A node_system has the settings of a node, and loads only the modules that it names") {

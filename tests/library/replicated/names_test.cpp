@@ -112,18 +112,52 @@ auto inspect(auto& f, cached<form::appends>& x) {
   return f(x.count, x.cache);
 }
 
-TEST_CASE("An inspect may be deleted unless it has another order than its struct, or omits a member") {
+struct in_cents {
+  friend bool inspect(auto& f, in_cents& x) {
+    return f.object(x).fields(f.field("owed", x.owed),
+                              f.field(
+                                  "paid", [&x] { return 100 * x.paid; }, [&x](int cents) { x.paid = cents / 100; }));
+  }
+  int owed = 0, paid = 0;
+};
+
+TEST_CASE("An inspect may be deleted unless it has another order than its struct, or omits or converts a member") {
+  CHECK(host_of<ledger<in_cents>>{}.refusal<ledger<sums>>() == Contains("converted the member \"accounts.paid\""));
   CHECK(host_of<ledger<reordered>>{}.refusal<ledger<swapped>>() == Contains("has changed its place"));
   CHECK(host_of<cached<form::appends>>{}.count<cached<form::plain>>() == 2);
   host_of<cached<form::omits>> host;
-  CHECK(host.refusal<cached<form::plain>>() == Contains("the member \"cache\" was omitted"));
+  CHECK(host.refusal<cached<form::plain>>() == Contains("omitted or converted the member \"cache\""));
   CHECK(host.count<cached<form::appends>>() == 2);
+}
+
+struct opaque;
+struct odd_members {
+  struct own_address {
+    friend auto inspect(auto& f, own_address& x) { return f(x.number); }
+    const int* operator&() const { return &number; } // NOLINT(google-runtime-operator)
+    int number = 0;
+  };
+  struct with_reference {
+    friend auto inspect(auto& f, with_reference& x) { return f(x.number); }
+    int number = 0;
+    opaque& unstored = *static_cast<opaque*>(static_cast<void*>(&number));
+  };
+  friend auto inspect(auto& f, odd_members& x) { return f(x.first, x.second, x.third); }
+  own_address first;
+  with_reference second;
+  int third = 0;
+};
+
+TEST_CASE("Members without a known name do not hide the others") {
+  const auto places = typed_parts::layout_inspector::names_of<odd_members>(false).places;
+  CHECK(std::ranges::contains(places, "third", &typed_parts::named_place::name));
+  CHECK_FALSE(std::ranges::contains(places, "first", &typed_parts::named_place::name));
 }
 
 TEST_CASE("The recorded names and places are the same for each compiler") {
   std::string all;
-  for (const auto& [name, place] : typed_parts::layout_inspector::names_of<ledger<sums>>(false).places)
-    all += std::format("{}={} ", name, place);
+  for (const auto& each : typed_parts::layout_inspector::names_of<ledger<sums>>(false).places)
+    all += std::format("{}={} ", each.name, each.place);
   CHECK(all
         == "accounts=1 accounts.owed=10 accounts.paid=12 accounts@1:1=1 count=17 count@1:1=17 owed@2:10=10 "
            "paid@2:10=12 ");

@@ -207,10 +207,11 @@ struct shop_1 {
 
 struct shop_2 {
   using version = state_version<2, shop_1>;
-  using messages = shop_1::messages;
+  using messages = shop_1::messages::with<tag<"note", caf::get_atom>>;
   using effects = shop_1::effects;
   static shop_2 convert(shop_1 old) { return {old, "new"}; }
   int handle(int count, auto& context) { return former.handle(count, context); }
+  [[nodiscard]] std::string handle(caf::get_atom /*get*/) const { return note; }
   shop_1 former;
   std::string note;
 };
@@ -218,6 +219,7 @@ struct shop_2 {
 TEST_CASE("Two versions share a handler, and a test reads the effects by their type") {
   replicated_cluster<shop_2> cluster;
   CHECK(cluster.request(3) == 6);
+  CHECK(cluster.request(caf::get_atom_v) == "new");
   cluster.crash(cluster.leader());
   CHECK(cluster.request(4) == 14);
   cluster.advance(std::chrono::seconds{5});

@@ -184,6 +184,15 @@ struct by_value_but_shared {
   std::shared_ptr<std::string> name = std::make_shared<std::string>();
 };
 
+struct forwarded {
+  std::vector<int> pair{1, 2};
+};
+template <class T>
+requires std::is_same_v<std::remove_cvref_t<T>, forwarded>
+auto inspect(auto& f, T&& x) {
+  return f(x.pair[0], x.pair[1]);
+}
+
 template <class Field, class Timers = tags<>, class Effects = tags<>>
 struct keeping {
   using messages = tags<tag<"set", int>>;
@@ -214,7 +223,7 @@ TEST_CASE("The constructor refuses a state, a timer or an effect that loses a va
 }
 
 TEST_CASE("The constructor accepts constants, derived values, proxies and a field that is dropped on purpose") {
-  using healthy = std::tuple<with_constants, with_a_proxy, by_value_but_shared, place<passed::dropped>>;
+  using healthy = std::tuple<with_constants, with_a_proxy, by_value_but_shared, forwarded, place<passed::dropped>>;
   CHECK_NOTHROW(replicated_machine<keeping<healthy>>{});
 }
 

@@ -79,12 +79,12 @@ public:
 
 private:
   using stream_serializer::apply_impl;
-  caf::error apply_impl(float& x) override { return apply_checked(x); }
-  caf::error apply_impl(double& x) override { return apply_checked(x); }
-  caf::error apply_impl(long double& x) override { return apply_checked(x); }
+  caf::error apply_impl(float& x) override { return apply_if(can_send(x), x); }
+  caf::error apply_impl(double& x) override { return apply_if(can_send(x), x); }
+  caf::error apply_impl(long double& x) override { return apply_if(std::isfinite(x), x); } // CAF encodes it as text.
 
-  caf::error apply_checked(auto& x) {
-    if (!can_send(x))
+  caf::error apply_if(bool comes_back, auto& x) {
+    if (!comes_back)
       throw_unencodable(unsendable_numbers);
     return stream_serializer::apply_impl(x);
   }

@@ -131,7 +131,7 @@ struct number_checker : caf::save_inspector_base<number_checker> {
   static caf::actor_system* context() { return nullptr; }
 
   static bool value(const auto& x) {
-    if constexpr (std::is_floating_point_v<std::remove_cvref_t<decltype(x)>>)
+    if constexpr (std::is_same_v<decltype(x), const float&> || std::is_same_v<decltype(x), const double&>)
       if (!can_send(x))
         throw_unencodable(unsendable_numbers);
     return true;
