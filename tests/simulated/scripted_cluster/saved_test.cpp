@@ -13,8 +13,12 @@ namespace troupe::scripted_saved_test {
 using doctest::Contains;
 using namespace std::chrono_literals;
 
+/// The local variable makes this `inspect` unclear, so the constructor accepts it.
 struct place {
-  friend auto inspect(auto& f, place& x) { return f(std::uint8_t{1}, x.path.string()); }
+  friend auto inspect(auto& f, place& x) {
+    std::uint8_t format = 1;
+    return f(format, x.path.string());
+  }
   std::filesystem::path path;
 };
 
