@@ -1,7 +1,6 @@
 #include "troupe/detail/field_names.hpp"
 
 #include <algorithm>
-#include <format>
 #include <ranges>
 
 namespace troupe::typed_parts {
@@ -45,7 +44,7 @@ void name_finder::add_names(std::string_view prefix, std::size_t place) {
   const auto add = [&](const std::string& name) {
     places_.push_back({std::string{prefix} + name, static_cast<std::uint32_t>(place), inner.is_plain});
   };
-  add(std::format("{}@{}:{}", inner.field, structs_.size(), inner.place));
+  add(inner.field + '@' + std::to_string(structs_.size()) + ':' + std::to_string(inner.place));
   const auto path = structs_ | std::views::transform(&open_one::field);
   if (std::ranges::none_of(path, &std::string::empty))
     add(path | std::views::join_with('.') | std::ranges::to<std::string>());

@@ -6,7 +6,6 @@
 #include "troupe/replicated_machine.hpp"
 
 #include <algorithm>
-#include <format>
 #include <map>
 #include <stdexcept>
 
@@ -75,9 +74,9 @@ std::optional<std::string> find_contradiction(const field_names& former, const f
       continue;
     const auto shown = name.substr(0, name.rfind('@'));
     if (was_passed && now->place != each.place)
-      return std::format("the field \"{}\" has changed its place, and would take another field's stored value", shown);
+      return "the field \"" + shown + "\" has changed its place, and would take another field's stored value";
     if (!was_passed && now->is_of_plain_struct)
-      return std::format("an inspect has omitted or converted the member \"{}\", and that inspect is gone", shown);
+      return "an inspect has omitted or converted the member \"" + shown + "\", and that inspect is gone";
   }
   return std::nullopt;
 }
@@ -92,12 +91,12 @@ void check_field_names(file_system& files, const std::string& path, const state_
     if (found == recorded.end() || found->second.since > used)
       continue;
     if (const auto why = find_contradiction(found->second.names, own.names))
-      throw std::runtime_error{std::format(
-          "in the {}, {}. Nothing is lost. Keep the former order, and the former inspect if it differs from the "
-          "struct. "
-          "For another order, give the state a new version with a conversion, or the message a new tag. If only names "
-          "have changed, or the program that ran last was the wrong one, delete {}",
-          own.subject, *why, path)};
+      throw std::runtime_error{
+          "in the " + own.subject + ", " + *why
+          + ". Nothing is lost. Keep the former order, and the former inspect if it differs from the struct. For "
+            "another order, give the state a new version with a conversion, or the message a new tag. If only names "
+            "have changed, or the program that ran last was the wrong one, delete "
+          + path};
   }
 }
 

@@ -141,6 +141,7 @@ TEST_CASE_FIXTURE(hosts<1>, "Make: an offer of commands that wait behind the ser
     const auto last = submit_to_leader("b");
     REQUIRE(eventually([&] { return state(peer).commit == last; }));
     caf::anon_send(peer, take_snapshot{last, shared_bytes{"only a"}});
+    static_cast<void>(state(peer)); // The peer has then passed the offer on, ahead of this handler's reply.
   });
   CHECK(next(0) == "3:b");
   caf::anon_send(peer, take_snapshot{log_index{2}, shared_bytes{"A"}});
