@@ -62,7 +62,7 @@ constexpr bool own_their_values(type_list<Ts...> /*all*/) {
     constexpr bool is_standard = is_any_instance<T, std::basic_string, std::vector, std::set, std::map> //
         || (has_own_format<T> && !is_container<T> && !is_pointer_or_handle<T>);
     if constexpr (Depth == 0 || std::is_reference_v<T>)
-      return false;
+      return false; // NOLINT(bugprone-branch-clone): the conditions between must not be instantiated.
     else if constexpr (is_standard)
       return own_their_values<Depth - 1>(wrapped_types<T>{});
     else if constexpr (has_listed_members<T>)

@@ -166,7 +166,7 @@ TEST_CASE("The recorded names and places are the same for each compiler") {
 TEST_CASE("Swapped fields of a kind of group are refused") {
   one_host host;
   const auto config = group_host_config::of(1, host.own.data_directory, free_addresses(1));
-  const auto start = [&]<class State>(State) {
+  const auto start = [&]<class State>(const State&) {
     group_host groups{host.system, config};
     const auto made = groups.create({.kind = "ledger", .name = "first", .members = {peer_id{1}}});
     REQUIRE(made.is_done());

@@ -210,7 +210,7 @@ struct delaying {
 };
 
 TEST_CASE("The constructor refuses a state, a timer or an effect that loses a value") {
-  const auto refuses = []<class Lossy>(Lossy, const char* name) {
+  const auto refuses = []<class Lossy>(const Lossy&, const char* name) {
     using listed = tags<tag<"lossy", Lossy>>;
     CHECK_THROWS_WITH_AS(replicated_machine<keeping<Lossy>>{}, Contains(name), std::invalid_argument);
     CHECK_THROWS_WITH((replicated_machine<keeping<int, listed>>{}), Contains(name));
